@@ -8,7 +8,7 @@
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] prevents
 //!   instances from running during an operation.
-//! * [`migrate`]: `topology migrate`.
+//! * [`migrate`]: `topology migrate`. [`auto_migration`]: the same during a rollout.
 //! * [`standalone`]: the same operations without the CLI, from [`arguments`]. [`terminal`] prints their results, and
 //!   [`inactive_group`] checks that no instance runs. [`savepoint`] drains the instances first.
 
@@ -30,6 +30,7 @@ mod standalone;
 mod terminal;
 mod inactive_group;
 mod savepoint;
+pub(crate) mod auto_migration;
 
 use std::process::ExitCode;
 

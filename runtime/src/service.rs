@@ -58,11 +58,13 @@ pub(crate) use shutdown::ShutdownDeadline;
 pub(crate) struct Shutdown {
     stop_signal: StopSignal,
     error: Arc<OnceLock<ServiceError>>,
+    /// Receives the first SIGTERM or SIGINT, if a component has to prepare the shutdown.
+    interceptor: Arc<OnceLock<StopSignal>>,
 }
 
 impl Shutdown {
     pub(crate) fn new() -> Self {
-        Self { stop_signal: StopSignal::new(), error: Arc::default() }
+        Self { stop_signal: StopSignal::new(), error: Arc::default(), interceptor: Arc::default() }
     }
 
     /// Stops the service with exit code 1. Only the first error is retained.
@@ -77,6 +79,11 @@ impl Shutdown {
     /// Starts a graceful shutdown, as a signal does.
     pub(crate) fn stop(&self) {
         self.stop_signal.set();
+    }
+
+    /// Waits for the first SIGTERM or SIGINT. The shutdown then starts only with [`stop`](Self::stop), or at a deadline.
+    pub(crate) async fn intercept_signal(&self) {
+        self.interceptor.get_or_init(StopSignal::new).wait().await;
     }
 
     /// The error that caused the shutdown, if any.
@@ -136,6 +143,12 @@ impl Service {
             #[cfg(feature = "opentelemetry")]
             tracer: None,
         })
+    }
+
+    /// Separate resources for an admin operation in the same process, which ends with this service.
+    pub(crate) fn duplicate(&self) -> Result<Self, ServiceError> {
+        let service = Self::new(self.context.service(), Settings::from_env()?, self.http)?;
+        Ok(Self { shutdown: self.shutdown.clone(), ..service })
     }
 
     pub(crate) fn settings(&self) -> &Settings {

@@ -200,6 +200,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_path_cannot_start_at_the_end_while_only_one_path_holds_back_results,
         an_upstream_processor_cannot_switch_back_and_forth_between_copies,
         a_refusal_names_the_deletion_of_a_leftover_changelog,
+        paths_and_their_rollbacks_are_migrated_under_traffic_with_derived_acls,
+        a_copy_is_bypassed_under_traffic_while_its_writer_continues,
+        an_interrupted_path_migration_lets_one_path_run_and_is_finished_by_the_next,
+        a_path_is_migrated_after_a_part_of_it_was_deployed,
         a_new_path_waits_until_the_store_has_recorded_it,
         a_sink_cannot_move_to_a_group_that_already_reads_its_source,
         a_stored_mark_stops_a_flow_until_the_remedy,
@@ -223,6 +227,13 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         fields_are_kept_added_and_dropped_on_apache_kafka,
         a_longer_grace_reopens_no_window,
         the_old_flow_continues_after_a_refused_or_killed_migration,
+    }
+    evolution::migrator::rollouts as "migrator::rollouts::" {
+        a_rollout_migrates_with_derived_acls,
+        a_rollout_migrates_on_apache_kafka,
+        the_old_instances_return_after_a_killed_migration,
+        a_poison_record_in_a_drain_changes_nothing,
+        a_denied_savepoint_stops_no_instance,
     }
     evolution::partitions as "evolution::" {
         state_follows_its_keys_into_added_partitions_on_apache_kafka,

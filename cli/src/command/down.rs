@@ -21,7 +21,7 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     running::check_environment(&project, scope.global.env.as_deref())?;
     let purged = if args.purge { Some(environment(&project, scope)?) } else { None };
     if !args.purge {
-        stop_at_savepoints(&project, |_| true, &terminal)?;
+        stop_at_savepoints(&project, |_| true, &terminal);
     }
     interrupt::block_on(stop(&project, args, terminal))?;
     if let Some(name) = purged {

@@ -40,7 +40,7 @@ pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<
     }
     let mut drained = Vec::new();
     if action == Action::Stop {
-        drained = stop_at_savepoints(&project, |name| wanted.iter().any(|other| other == name), &scope.terminal)?;
+        drained = stop_at_savepoints(&project, |name| wanted.iter().any(|other| other == name), &scope.terminal);
     }
     let mut changes = interrupt::block_on(async {
         let cannot = |error: launch::Error| failed(what_failed(action), &error);

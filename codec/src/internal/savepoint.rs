@@ -21,6 +21,8 @@ pub use cluster::{GroupTopics, INTERNAL_SUFFIXES, MessageGroup, Partition, Proce
 pub use drain::{Backlog, Step, drain, empty_group, next_step};
 pub use lease::Lease;
 
+use crate::flow_record::FlowRecord;
+
 /// Follows the processor's group id in the name of the [`group`].
 pub const GROUP_SUFFIX: &str = ".savepoint";
 /// Instances continue if the request has not been renewed for this long.
@@ -34,6 +36,15 @@ const STATUS_LABEL: &str = "paused1=";
 /// The group that carries the messages for the processor with this group id.
 pub fn group(processor_group: &str) -> String {
     format!("{processor_group}{GROUP_SUFFIX}")
+}
+
+/// Identifies a flow by its record, the encoded identities of its stores, and the internal topics that it reads.
+pub fn flow_digest(flow: &FlowRecord, mut identities: Vec<Vec<u8>>, mut internal: Vec<&str>) -> u32 {
+    identities.sort_unstable();
+    internal.sort_unstable();
+    internal.dedup();
+    let record = FlowRecord { prefix: String::new(), ..flow.clone() }.to_bytes();
+    crate::offset_metadata::hash(&[record, identities.concat(), internal.join(" ").into_bytes()].concat())
 }
 
 /// What a command prints before a drain.
@@ -64,8 +75,8 @@ pub enum Instruction {
     Pause(Request),
     /// Stay out of the group.
     Leave,
-    /// The command has ended, and has replaced the flow.
-    Retire,
+    /// The command has ended, and has replaced every flow except the one with this [`flow_digest`].
+    Retire(Option<u32>),
     /// The command has ended, and the flow may continue.
     Continue,
 }
@@ -100,10 +111,11 @@ pub struct Status {
 impl Instruction {
     /// Decodes an instruction.
     pub fn parse(metadata: &str) -> Option<Self> {
-        match metadata.split_once('=')?.0 {
+        let (label, fields) = metadata.split_once('=')?;
+        match label {
             "claim1" => Some(Self::Claim),
             "leave1" => Some(Self::Leave),
-            "retire1" => Some(Self::Retire),
+            "retire1" => Some(Self::Retire(next(&mut fields.split(',')))),
             "continue1" => Some(Self::Continue),
             _ => Request::parse(metadata).map(Self::Pause),
         }
@@ -111,7 +123,7 @@ impl Instruction {
 
     /// Whether the command has ended.
     pub fn is_final(self) -> bool {
-        matches!(self, Self::Retire | Self::Continue)
+        matches!(self, Self::Retire(_) | Self::Continue)
     }
 
     fn to_metadata(self, renewal: u64, owner: u32) -> String {
@@ -119,7 +131,8 @@ impl Instruction {
             Self::Pause(request) => return format!("{},{owner}", request.to_metadata(renewal)),
             Self::Claim => "claim1",
             Self::Leave => "leave1",
-            Self::Retire => "retire1",
+            Self::Retire(Some(flow)) => return format!("retire1={flow},{renewal},{owner}"),
+            Self::Retire(None) => return format!("retire1=,{renewal},{owner}"),
             Self::Continue => "continue1",
         };
         format!("{label}={renewal},{owner}")
@@ -140,10 +153,15 @@ impl Request {
 }
 
 impl Status {
-    /// Encodes the status.
-    pub fn to_metadata(self) -> String {
+    /// The [`flow_digest`] in an encoded status.
+    pub fn flow_of(metadata: &str) -> Option<u32> {
+        next(&mut metadata.strip_prefix(STATUS_LABEL)?.split(',').skip(6))
+    }
+
+    /// Encodes the status of a task of the flow with this digest.
+    pub fn to_metadata(self, flow: u32) -> String {
         let Self { round, time, is_committed, is_internal, topics, delay } = self;
-        format!("{STATUS_LABEL}{round},{time},{is_committed},{is_internal},{topics},{}", delay.as_millis())
+        format!("{STATUS_LABEL}{round},{time},{is_committed},{is_internal},{topics},{},{flow}", delay.as_millis())
     }
 
     /// Decodes a status.
@@ -179,7 +197,8 @@ mod tests {
             (Instruction::Claim, "claim1=3,9"),
             (Instruction::Pause(request), "savepoint1=7,-5,3,9"),
             (Instruction::Leave, "leave1=3,9"),
-            (Instruction::Retire, "retire1=3,9"),
+            (Instruction::Retire(None), "retire1=,3,9"),
+            (Instruction::Retire(Some(5)), "retire1=5,3,9"),
             (Instruction::Continue, "continue1=3,9"),
         ] {
             assert_eq!(instruction.to_metadata(3, 9), metadata);
@@ -187,7 +206,8 @@ mod tests {
         }
         let delay = Duration::from_secs(2);
         let status = Status { round: 7, time: 9, is_committed: true, is_internal: false, topics: 3, delay };
-        assert_eq!(status.to_metadata(), "paused1=7,9,true,false,3,2000");
+        assert_eq!(status.to_metadata(5), "paused1=7,9,true,false,3,2000,5");
+        assert_eq!(Status::flow_of(&status.to_metadata(5)), Some(5));
         assert_eq!(Status::parse("paused1=7,9,true,false,3,2000,1"), Some(status));
         assert_eq!(["", "savepoint1=7", "savepoint2=7,5,3"].map(Request::parse), [None; 3]);
     }

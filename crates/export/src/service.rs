@@ -248,7 +248,12 @@ pub(crate) fn container_variables(service: &Service) -> Vec<Variable> {
     let listen = http_port(service).map(|port| Variable::text("HTTP_LISTEN", format!("0.0.0.0:{port}")));
     let state = has_state(service).then(|| Variable::text("HTTP_STATE", "on"));
     let directory = has_state_dir(service).then(|| Variable::state_dir(STATE));
-    listen.into_iter().chain(state).chain(directory.into_iter().flatten()).collect()
+    listen.into_iter().chain(state).chain(directory.into_iter().flatten()).chain(auto_migration(service)).collect()
+}
+
+/// The variable with which a rollout migrates a stateful processor. Earlier releases ignore it.
+pub(crate) fn auto_migration(service: &Service) -> Option<Variable> {
+    (has_state(service) && !service.is_aggregate()).then(|| Variable::text("AUTO_MIGRATE", "on"))
 }
 
 /// Whether the export includes a schema registry.

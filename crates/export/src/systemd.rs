@@ -208,6 +208,7 @@ impl System<'_> {
         }
         let state = service::has_state_dir(service).then(|| format!("{system}/{name}{suffix}"));
         own.extend(state.iter().flat_map(|state| Variable::state_dir(&format!("/var/lib/{state}"))));
+        own.extend(service::auto_migration(service));
         let client = Client::of(self.topology, service);
         let mut lines = vec![start.to_owned()];
         lines.extend(self.environment_lines(&client, own));

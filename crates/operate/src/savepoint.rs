@@ -11,14 +11,18 @@ pub(crate) mod stop;
 use std::sync::atomic::Ordering;
 
 use codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+use codec::state_identity::StateIdentity;
 use records::Cluster;
 use records::internal::delete_group;
+use topology::Topology;
+use topology::ir::{Environment, Service};
 
 use self::clients::GroupClient;
 use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::program::ServiceProgram;
 
 /// Keeps the instances from processing, and other commands from taking a savepoint. Dropping it lets them continue.
 #[derive(Debug, Default)]
@@ -88,8 +92,24 @@ impl Savepoint {
     /// Tells the instances that their flow was replaced, so that they never process again.
     pub(crate) fn retire(mut self) {
         if let Some((lease, ..)) = self.lease.take() {
-            lease.retire();
+            lease.retire(None);
         }
+    }
+
+    /// Like [`retire`](Self::retire), but instances that already have the flow of `program` continue.
+    pub(crate) fn retire_other_flows(self, program: &ServiceProgram<'_>) {
+        self.retire_all_but(program.topology, program.service, Some(program.environment));
+    }
+
+    /// Like [`retire_other_flows`](Self::retire_other_flows), for a service that has not been built.
+    pub(crate) fn retire_all_but(mut self, topology: &Topology, service: &Service, environment: Option<&Environment>) {
+        let Some((lease, ..)) = self.lease.take() else { return };
+        let identities = topology.state_identities(service, environment);
+        let identities = identities.values().map(StateIdentity::to_bytes).collect();
+        let topics = topology.flow_topics(service);
+        let internal = topics.iter().filter(|it| !it.role.is_changelog()).map(|it| it.name.as_str()).collect();
+        let flow = topology.flow_records().remove(&service.name);
+        lease.retire(flow.map(|flow| savepoint::flow_digest(&flow, identities, internal)));
     }
 
     fn claim(client: &GroupClient<'_>) -> Result<Self, SavepointError> {

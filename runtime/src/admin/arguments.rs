@@ -16,7 +16,6 @@ Stateful processors:
   migrate [--dry-run] [--yes] [--force]       Convert the state of an earlier flow for this one
   replay [--dry-run] [--yes] [--skip-failed]  Rebuild the state from the source topics
   repartition [--dry-run] [--no-move]         Move the state into partitions that were added
-  drain                                       Pause the only instance at a savepoint, before you stop it
 
 Aggregates:
   history ID [--at VERSION|TIME] [--limit N]  Show the events of an aggregate, and its state after each
@@ -35,7 +34,6 @@ const MAX_LIMIT: usize = 1_000_000;
 
 pub(super) enum AdminCommand {
     Help,
-    Drain,
     Migrate(MigrateRequest, Losses),
     Replay(ReplayArguments),
     Repartition(RepartitionRequest),
@@ -90,7 +88,6 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
             no_move: words.flag("--no-move"),
         }),
         "history" => AdminCommand::History(history(&mut words, &mut arguments)?),
-        "drain" => AdminCommand::Drain,
         "verify" => AdminCommand::Verify,
         "rebuild" => AdminCommand::Rebuild,
         "adopt" => AdminCommand::Adopt(adopt(&mut words)?),

@@ -10,7 +10,7 @@
 //! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
 //! * [`transaction`]: locks the group, and commits.
 
-mod rollout;
+pub(super) mod rollout;
 mod survey;
 mod conflicts;
 mod partition;

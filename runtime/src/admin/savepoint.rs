@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use tokio::task::block_in_place;
 use topology_codec::admin::Operation;
-use topology_codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+use topology_codec::internal::savepoint::{
+    self, Lease, MessageGroup as _, ProcessorGroup as _, SavepointError, Status,
+};
 
 use super::driver::{Driver, blocking, error, interrupted};
 use super::terminal::note;
@@ -35,7 +37,7 @@ impl<'d, O: Operation> Savepoint<'d, O> {
             match block_in_place(|| Lease::acquire(messages, client.topics())) {
                 Ok(lease) => return Ok(Self { client, lease }),
                 Err(SavepointError::Taken) if waiting_since.is_none() => {
-                    note(&format!("waiting, because {}", SavepointError::Taken));
+                    driver.terminal.iter().for_each(|_| note(&format!("waiting, because {}", SavepointError::Taken)));
                     waiting_since = Some(Instant::now());
                 }
                 Err(SavepointError::Taken) if waiting_since.is_some_and(|since| since.elapsed() < CLAIM_TIMEOUT) => {}
@@ -50,14 +52,39 @@ impl<'d, O: Operation> Savepoint<'d, O> {
         self.direct(|| savepoint::empty_group(self.lease.as_ref(), &self.client))
     }
 
+    /// Fails if the group has unread records in an internal topic other than those that the new flow reads.
+    pub(super) fn require_no_abandoned_records(&self, read: &[&str]) -> Result<(), ServiceError> {
+        let mut abandoned = self.client.topics().internal.clone();
+        abandoned.retain(|(topic, _)| !read.contains(&topic.as_str()));
+        if abandoned.is_empty() {
+            return Ok(());
+        }
+        let found = block_in_place(|| self.client.topic_with_record(&self.client.unprocessed(&abandoned)?));
+        let Some(topic) = found.map_err(|cause| failed(self.client.driver, &cause))? else { return Ok(()) };
+        Err(error(
+            format!("`{topic}` has records in flight, which the new flow would never read"),
+            "start the previous version, and run the command while it is running; nothing was changed",
+        ))
+    }
+
     /// Drains the instances, which stay in their group.
     pub(super) fn pause(&self) -> Result<(), ServiceError> {
         self.direct(|| self.lease.as_ref().map_or(Ok(false), |lease| savepoint::drain(lease, &self.client)))
     }
 
-    /// Tells the instances that their flow was replaced.
-    pub(super) fn retire(self) {
-        block_in_place(|| self.lease.map(Lease::retire));
+    /// Drains the calling instance if it is the only one. It stays paused as long as the result exists.
+    pub(super) fn pause_last_instance(self) -> Result<Option<Lease>, ServiceError> {
+        let Some(lease) = self.lease else { return Ok(None) };
+        let drain = || savepoint::drain(&lease, &self.client).map_err(|cause| failed(self.client.driver, &cause));
+        if blocking(|| self.client.member_count())? == 1 && block_in_place(drain)? {
+            tracing::info!("stopping at a savepoint");
+        }
+        Ok(Some(lease))
+    }
+
+    /// Tells the instances that their flow was replaced, unless it has this digest.
+    pub(super) fn retire_other_flows(self, flow: u32) {
+        block_in_place(|| self.lease.map(|lease| lease.retire(Some(flow))));
     }
 
     /// Runs and reports `steps`, which return whether all instances have followed.
@@ -80,19 +107,15 @@ impl<'d, O: Operation> Savepoint<'d, O> {
     }
 }
 
-/// `admin drain`: pauses the last instance of a processor at a savepoint, just before that instance is stopped.
-pub(super) fn drain_last_instance<O: Operation>(driver: &Driver<O>) -> Result<(), ServiceError> {
+/// Whether the flow with this digest has answered the last request for a savepoint, as far as the ACLs show that.
+pub(super) fn was_last_paused<O>(flow: u32, driver: &Driver<O>) -> Result<bool, ServiceError> {
     let client = blocking(|| GroupClient::connect(driver))?;
-    if client.topics().internal.is_empty() || blocking(|| client.member_count())? != 1 {
-        note("no savepoint is needed: the processor has no internal topics, or does not have exactly one instance");
-        return Ok(());
+    let messages = blocking(|| MessageClient::connect(&driver.config))?;
+    match block_in_place(|| messages.read(&client.topics().inputs)) {
+        Ok(found) => Ok(found.values().any(|metadata| Status::flow_of(metadata) == Some(flow))),
+        Err(SavepointError::Denied) => Ok(false),
+        Err(cause) => Err(failed(driver, &cause)),
     }
-    let messages = Box::new(blocking(|| MessageClient::connect(&driver.config))?);
-    let lease = block_in_place(|| Lease::acquire(messages, client.topics())).map_err(|cause| failed(driver, &cause))?;
-    let savepoint = Savepoint { client, lease };
-    savepoint.pause()?;
-    savepoint.lease.into_iter().for_each(Lease::let_expire);
-    Ok(())
 }
 
 fn failed<O>(driver: &Driver<O>, cause: &SavepointError) -> ServiceError {

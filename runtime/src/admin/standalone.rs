@@ -18,7 +18,7 @@ use super::arguments::{self, AdminCommand, ReplayArguments, ReplayMode, USAGE};
 use super::driver::{Driver, blocking, error, send_line};
 use super::reader::REQUEST_TIMEOUT;
 use super::terminal::{OutputFormat, Terminal, note};
-use super::{adopt, history, migrate, repartition, replay, savepoint};
+use super::{adopt, history, migrate, repartition, replay};
 use crate::client::standalone::QuietContext;
 use crate::processor::Processor;
 use crate::processor::stateful::ReplayScope;
@@ -59,9 +59,6 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
             note_target(&driver)?;
             migrate::migrate(processor, request, losses, driver).await
         }),
-        AdminCommand::Drain => {
-            execute(processor, format, async |_, driver: Driver<ReplayRequest>| savepoint::drain_last_instance(&driver))
-        }
         AdminCommand::Repartition(request) => execute(processor, format, async |processor, driver| {
             note_target(&driver)?;
             repartition::run(processor, request, driver).await

@@ -13,8 +13,9 @@ use std::time::Duration;
 
 use tokio::task::block_in_place;
 use topology_codec::flow_record::FlowRecord;
+use topology_codec::internal::offset_metadata::OffsetMetadata;
+use topology_codec::internal::savepoint::flow_digest;
 use topology_codec::offset_metadata::PendingResults;
-use topology_codec::offset_metadata::parts::OffsetMetadata;
 
 use super::Route;
 use super::enrich::{EnrichConfig, Enrichment};
@@ -218,6 +219,11 @@ impl<R: Clone> Application<R> {
         Some(Arc::new(FlowCheck::new(self.flow.clone()?, inputs, add_identities)))
     }
 
+    /// Identifies the flow in the messages of a savepoint, given the encoded identities of its stores.
+    pub(crate) fn flow_digest(&self, identities: Vec<Vec<u8>>) -> u32 {
+        flow_digest(&self.flow.clone().unwrap_or_default(), identities, self.own_topics.clone())
+    }
+
     /// Lets a migration stop a stateless processor whose output reaches a state store.
     pub(crate) fn follow_savepoints_without_state(
         &self,
@@ -226,7 +232,7 @@ impl<R: Clone> Application<R> {
         let feeds_store = self.flow.as_ref().is_some_and(|flow| !flow.downstream_stores.is_empty());
         let Some(input) = self.inputs.first().filter(|_| feeds_store) else { return Ok(None) };
         let exchange = SavepointExchange::new(Vec::new(), Vec::new(), Duration::ZERO);
-        follower::spawn(exchange, input.topic, self.group, service).map(Some)
+        follower::spawn(exchange, (input.topic, self.flow_digest(Vec::new())), self.group, service).map(Some)
     }
 
     /// Connects a producer for `topics` once they and their schemas exist; none if there are no topics.

@@ -12,13 +12,12 @@ pub(crate) fn get() -> Option<Vec<String>> {
 /// Fails if the command line requests an admin command, so that a service without such commands does not start.
 pub(super) fn refuse(info: ServiceInfo) -> Result<(), ServiceError> {
     match get().unwrap_or_default().first().map(String::as_str) {
-        Some(
-            command @ ("migrate" | "drain" | "replay" | "repartition" | "history" | "verify" | "rebuild" | "--help"
-            | "-h"),
-        ) => Err(ServiceError::Record {
-            record: format!("`{}` does not support `admin {command}`", info.name),
-            help: "use the binary of a stateful processor or an aggregate whose `main` calls `run`".to_owned(),
-        }),
+        Some(command @ ("migrate" | "replay" | "repartition" | "history" | "verify" | "rebuild" | "--help" | "-h")) => {
+            Err(ServiceError::Record {
+                record: format!("`{}` does not support `admin {command}`", info.name),
+                help: "use the binary of a stateful processor or an aggregate whose `main` calls `run`".to_owned(),
+            })
+        }
         _ => Ok(()),
     }
 }

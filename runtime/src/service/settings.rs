@@ -44,6 +44,7 @@ pub(crate) struct Settings {
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     on_gap: OnGap,
+    auto_migrates: bool,
     write_format: WriteFormat,
     max_producer_delay: Option<Duration>,
     state_dir: Option<PathBuf>,
@@ -167,6 +168,7 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
+            auto_migrates: env.auto_migrates(),
             write_format: env.write_format(),
             max_producer_delay: env.max_producer_delay(),
             state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
@@ -240,6 +242,10 @@ impl Settings {
     /// How long a handler may process one record before it counts as stuck; `None` if the check is disabled.
     pub(crate) fn stuck_after(&self) -> Option<Duration> {
         self.stuck_after
+    }
+
+    pub(crate) fn auto_migrates(&self) -> bool {
+        self.auto_migrates
     }
 
     pub(crate) fn on_gap(&self) -> OnGap {

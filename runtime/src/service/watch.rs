@@ -17,6 +17,8 @@ use super::readiness::{Need, Readiness};
 
 /// Signals within this time of the first count as duplicates: a terminal and a supervisor often both send one.
 const SIGNAL_DEBOUNCE: Duration = Duration::from_millis(500);
+/// How long a component may delay the shutdown after a signal. Exported deployments allow a minute in all.
+const INTERCEPTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the runtime of the watch thread, which all services of the process share and which starts on first use.
 /// Tasks on it must not block.
@@ -49,7 +51,11 @@ pub(super) async fn second_signal(shutdown: Shutdown, readiness: Arc<Readiness>)
     received().await;
     readiness.set_waiting(Need::Stop, "stopping");
     tracing::info!("shutting down; send the signal again to exit immediately");
-    shutdown.stop_signal.set();
+    shutdown.interceptor.get().unwrap_or(&shutdown.stop_signal).set();
+    tokio::spawn(async move {
+        tokio::time::sleep(INTERCEPTION_TIMEOUT).await;
+        shutdown.stop();
+    });
     let repeated = async {
         loop {
             received().await;

@@ -4,6 +4,8 @@ mod windows;
 
 mod backfill;
 
+mod paths;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::thread;
@@ -153,6 +155,8 @@ fn a_processor_that_stopped_with_records_in_flight_is_migrated_after_its_old_flo
     declare(&folder, &old);
     let mut stall = Stall::start(folder, 0);
     poll::until("a window closes", 120, || stall.run(TAIL).stdout.find("orders").ok_or_else(String::new));
+    // Without a valid manifest, the stop takes no savepoint.
+    declare(&stall.folder, "[");
     stall.run(&["stop", "summary"]).expect_code(0);
     stall.up.stop();
     drop(stall.up);
@@ -164,6 +168,22 @@ fn a_processor_that_stopped_with_records_in_flight_is_migrated_after_its_old_flo
     stall.run(&["up"]).expect_code(0);
     declare(&stall.folder, &new);
     assert_contains(&stall.run(&["up"]).expect_code(0).stderr, &["Migrated summary"]);
+
+    // An orderly stop under traffic leaves nothing in flight.
+    assert_contains(&stall.run(&["stop", "summary"]).expect_code(0).stderr, &["pausing the sources of `summary`"]);
+    stall.run(&["start", "summary"]).expect_code(0);
+    stall.send_round();
+    assert_contains(&binary::run(&stall.folder, &["down"]).expect_code(0).stderr, &["pausing the sources"]);
+    drop(stall.up);
+    declare(&stall.folder, &old);
+    let mut stall = Stall::start(stall.folder, stall.rounds);
+    assert_contains(&stall.up.text(), &["Migrated summary"]);
+    stall.send_round();
+    stall.up.stop();
+    assert_contains(&stall.up.text(), &["pausing the sources of `summary`"]);
+    drop(stall.up);
+    declare(&stall.folder, &new);
+    let mut stall = Stall::start(stall.folder, stall.rounds);
     poll::until("every record is in one window", 120, || {
         // These records advance the watermark, and add nothing.
         binary::run(&stall.folder, &["topic", "produce", "sales", "--key", "tea", "0"]).expect_code(0);

@@ -1,5 +1,7 @@
 //! Migrates the state of `tests/fixtures/migrator` back and forth between two flows, with `SERVICE admin migrate`.
 
+pub(crate) mod rollouts;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::process::Command;
@@ -31,15 +33,17 @@ const EDITS: [(&str, &str); 3] = [
 ];
 
 fn versions() -> [Version; 2] {
-    [("services-migrator-old", &[][..]), ("services-migrator-new", &EDITS[..])].map(|(name, edits)| {
-        Version(project::once(name, || {
-            let folder = project::fixture("migrator", name);
-            let manifest = fs::read_to_string(folder.join("topology.yaml")).expect("the fixture has a manifest");
-            let manifest = edits.iter().fold(manifest, |text, (old, new)| text.replace(old, new));
-            fs::write(folder.join("topology.yaml"), manifest).expect("the copy is writable");
-            build(folder, &SERVICES)
-        }))
-    })
+    [version("services-migrator-old", &[]), version("services-migrator-new", &EDITS)]
+}
+
+fn version(name: &str, edits: &[(&str, &str)]) -> Version {
+    Version(project::once(name, || {
+        let folder = project::fixture("migrator", name);
+        let manifest = fs::read_to_string(folder.join("topology.yaml")).expect("the fixture has a manifest");
+        let manifest = edits.iter().fold(manifest, |text, (old, new)| text.replace(old, new));
+        fs::write(folder.join("topology.yaml"), manifest).expect("the copy is writable");
+        build(folder, &SERVICES)
+    }))
 }
 
 /// The batch computation: every sale with the number of migrations before it, and the last result of each shop.
@@ -91,7 +95,9 @@ impl Sales {
 
 /// Writes records, each a key, a value and the seconds since midnight.
 fn send<'k>(cluster: &dyn Servers, topic: &str, records: impl IntoIterator<Item = (&'k str, i64, i64)>) {
-    let producer: BaseProducer = admin::client(cluster, &[("partitioner", "murmur2"), ("enable.idempotence", "true")]);
+    // With several requests in flight, librdkafka can lose the first batch of a partition that was just created.
+    let settings = [("partitioner", "murmur2"), ("enable.idempotence", "true"), ("max.in.flight", "1")];
+    let producer: BaseProducer = admin::client(cluster, &settings);
     for (key, value, second) in records {
         let value = value.to_be_bytes();
         let record = BaseRecord::to(topic).key(key).payload(&value).timestamp(MIDNIGHT + second * 1000);
@@ -193,9 +199,8 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     sales.expect(&cluster, "till-totals", &fleet);
     let output = new.admin(&cluster, "lifetime", &["migrate", "--dry-run"]);
     assert!(output.contains("stage totals: 40000 entries") && output.contains("values: drop"), "{output}");
-    expect_refusal(migrate("--yes"), "has active members");
-    fleet.stop_all();
     expect_refusal(migrate("--format=human"), "pass `--yes`");
+    fleet.stop_all();
 
     let consumer: BaseConsumer = admin::client(&cluster, &[("isolation.level", "read_uncommitted")]);
     let changelog = "till-lifetime-totals-changelog";
@@ -229,5 +234,9 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     fleet.resume(1);
     sales.write(&cluster, &mut Rng::with_seed(8));
     sales.expect(&cluster, "till-totals", &fleet);
+    let log = fleet.instance(0).output();
+    let counts = log.lines().filter_map(|line| line.split_once(" changelog records")?.0.rsplit(' ').next());
+    let restored: usize = counts.flat_map(str::parse::<usize>).sum();
+    assert!((40_001..45_000).contains(&restored), "only the rewritten entries are restored:\n{log}");
     fleet.stop();
 }

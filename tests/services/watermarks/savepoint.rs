@@ -1,5 +1,6 @@
 //! `replay` under traffic: two instances drain at a savepoint, which changes no result, even if it is abandoned.
 
+use std::process::Command;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -64,9 +65,15 @@ fn start_instances(cluster: &dyn Servers) -> [Service; 2] {
     instances
 }
 
+fn start_replay(cluster: &dyn Servers) -> Service {
+    let mut command = executables::command(&Project::shared().folder);
+    command.args(["replay", "tally", "--bootstrap-servers", &cluster.servers()]);
+    start_replay_with(command, cluster)
+}
+
 /// Starts a replay, after adding a row to a store so that there is something to replace. Returns when it requests the
 /// savepoint.
-fn start_replay(cluster: &dyn Servers) -> Service {
+fn start_replay_with(mut command: Command, cluster: &dyn Servers) -> Service {
     let row = poll::until("the store has a row", 60, || {
         let rows = admin::committed_messages(cluster, CHANGELOG).into_iter().filter(|row| row.payload().is_some());
         let mut renamed = rows.filter_map(|row| {
@@ -78,8 +85,6 @@ fn start_replay(cluster: &dyn Servers) -> Service {
         renamed.next_back().ok_or_else(String::new)
     });
     admin::copy(cluster, &[row], CHANGELOG);
-    let mut command = executables::command(&Project::shared().folder);
-    command.args(["replay", "tally", "--bootstrap-servers", &cluster.servers()]);
     let mut replay = Service::start_command(&mut command, cluster, &[]);
     poll::until("the replay has caught up", 300, || {
         if replay.has_exited() || replay.output().contains(PAUSING) { Ok(()) } else { Err(replay.output()) }
@@ -120,6 +125,22 @@ pub(crate) fn a_replay_under_traffic_changes_no_result(cluster: &dyn Servers) {
 
 pub(crate) fn a_replay_under_traffic_changes_no_result_on_apache_kafka() {
     a_replay_under_traffic_changes_no_result(&Kafka::shared_exclusively(SharedCluster::Single));
+}
+
+pub(crate) fn an_admin_replay_under_traffic_changes_no_result(cluster: &dyn Servers) {
+    Project::shared().apply(cluster);
+    let instances = start_instances(cluster);
+    let traffic = Traffic::start(cluster);
+    let mut command = Command::new(&Project::shared().program);
+    command.args(["admin", "replay"]);
+    let mut replay = start_replay_with(command, cluster);
+    replay.wait_for(PAUSED, 1);
+    drop(instances.map(Service::stop));
+    assert_eq!(replay.wait_exit(), 0, "{}", replay.output());
+
+    let input = traffic.finish();
+    let instance = Project::shared().start(cluster, &[]);
+    expect_results(cluster, &input, || replay.output() + &instance.output());
 }
 
 pub(crate) fn an_abandoned_savepoint_changes_no_result(cluster: &dyn Servers) {

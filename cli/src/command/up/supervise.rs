@@ -62,7 +62,7 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     }
     if matches!(outcome, Ok(Some(_))) {
         // Another signal ends the drain, and `stop` receives it too.
-        tokio::task::block_in_place(|| stop_at_savepoints(job.project, |_| true, &terminal)).ok();
+        tokio::task::block_in_place(|| stop_at_savepoints(job.project, |_| true, &terminal));
     }
     stop(&supervisor, &mut signals).await;
     lines.abort();
@@ -111,9 +111,13 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
 
     let services_began = Instant::now();
     let mut specs = job.services(&built, &infrastructure, &ports)?;
-    let is_migrated = job.migrate_or_omit(&planned, (&built, supervisor.run_id()), &mut specs)?;
+    let unfinished = || job.show_unfinished_backfills(&planned.plan);
+    let is_migrated =
+        job.migrate_or_omit(&planned, (&built, supervisor.run_id()), &mut specs).inspect_err(|_| unfinished())?;
     if is_migrated {
-        job.backfill(&planned, &built, supervisor.run_id())?;
+        job.backfill(&planned, &built, supervisor.run_id()).inspect_err(|_| unfinished())?;
+    } else {
+        unfinished();
     }
     let changes = supervisor.reconcile(specs.clone(), Others::Keep).await.map_err(cannot)?;
     let mut readiness = if job.is_detached {

@@ -51,10 +51,10 @@ impl Lease {
         Ok(Some(lease))
     }
 
-    /// Tells the instances that have run before never to process again.
-    pub fn retire(self) {
+    /// Tells the instances that have run before never to process again, unless they have the flow with this digest.
+    pub fn retire(self, flow: Option<u32>) {
         // An instance that misses this still repeats its startup checks.
-        self.publish(Instruction::Retire).or_else(|_| self.publish(Instruction::Retire)).ok();
+        self.publish(Instruction::Retire(flow)).or_else(|_| self.publish(Instruction::Retire(flow))).ok();
     }
 
     /// Lets the instances continue, and waits for their last answers. Returns whether the group may then be deleted.
@@ -63,11 +63,6 @@ impl Lease {
             thread::sleep(RENEWAL_INTERVAL);
             lock(&self.0).require_own().is_ok()
         }
-    }
-
-    /// Stops renewing, so that the instances follow the last instruction for another [`LEASE`](super::LEASE).
-    pub fn let_expire(self) {
-        lock(&self.0).instruction = Instruction::Continue;
     }
 
     /// A round that no earlier command has used.
@@ -116,7 +111,7 @@ impl InstructionWriter {
         let before = self.messages.read(&self.partitions)?;
         let waits = before.values().map(|metadata| match Instruction::parse(metadata) {
             None | Some(Instruction::Continue) => Duration::ZERO,
-            Some(Instruction::Retire) => RETIREMENT_NOTICE,
+            Some(Instruction::Retire(_)) => RETIREMENT_NOTICE,
             Some(_) => ABANDONED_AFTER,
         });
         let deadline = Instant::now() + waits.max().unwrap_or_default();

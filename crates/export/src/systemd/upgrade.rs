@@ -44,7 +44,9 @@ impl System<'_> {
         } else if old != new || topics.differ_from(&self.inventory(files)) || !steps.is_empty() {
             provide(&old, &new, &mut steps);
             steps.change_prefix(prefix(&old), prefix(&new));
-            topics.apply(&mut steps);
+            if topics.differ_from(&self.inventory(files)) || old.keys().ne(new.keys()) || !steps.is_empty() {
+                topics.apply(&mut steps);
+            }
             self.remove(&old, &new, upgrade, &mut steps);
             steps.append(topics.steps(&stop));
             self.install(&old, &new, upgrade, &mut steps);

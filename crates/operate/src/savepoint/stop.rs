@@ -21,7 +21,10 @@ use crate::internal::local::running;
 use crate::internal::project::Project;
 use crate::{interrupt, local};
 
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// Covers two waits for an idle partition with the default `max_producer_delay`.
+const TIMEOUT: Duration = Duration::from_secs(25);
+/// With a much longer delay, only a drain without such a wait can end in time.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the cluster may take to respond at first. It may be the reason for the stop.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A processor whose input has a record this recent is likely to get another before it stops.
@@ -30,28 +33,24 @@ const RECENT: Duration = Duration::from_secs(1);
 /// A processor that is about to stop, with the names of its processes.
 type Stopping<'a> = (&'a Service, Vec<String>);
 
-/// Stops each busy processor whose running instances are all `selected`, and returns those processes. Fails only after
-/// a signal.
-pub fn stop_at_savepoints(
-    project: &Project,
-    selected: impl Fn(&str) -> bool,
-    observer: &dyn Observer,
-) -> Result<Vec<String>, Failure> {
-    let Ok(Some(state)) = running::state(project) else { return Ok(Vec::new()) };
+/// Stops each busy processor whose running instances are all `selected`, and returns those processes. A signal ends
+/// the wait.
+pub fn stop_at_savepoints(project: &Project, selected: impl Fn(&str) -> bool, observer: &dyn Observer) -> Vec<String> {
+    let Ok(Some(state)) = running::state(project) else { return Vec::new() };
     let mut processors = stateful_processors(project, &state);
     processors.retain(|(_, processes)| processes.iter().all(|name| selected(name)));
     if processors.is_empty() {
-        return Ok(Vec::new());
+        return Vec::new();
     }
-    let (stopped, signal) = interrupt::orderly(observer, |signal| {
+    let outcome = interrupt::orderly(observer, |signal| {
         let context = &open(project, &state)?;
         thread::scope(|threads| {
             let spawn = |processor| threads.spawn(move || stop(context, processor, signal, observer));
             let running: Vec<_> = processors.into_iter().map(spawn).collect();
             Some(running.into_iter().filter_map(|thread| thread.join().ok()?).flatten().collect::<Vec<_>>())
         })
-    })?;
-    signal.map_or(Ok(stopped.unwrap_or_default()), |signal| Err(Failure::interrupt(signal)))
+    });
+    outcome.ok().and_then(|(stopped, _)| stopped).unwrap_or_default()
 }
 
 /// Those that have a ready instance.
@@ -90,8 +89,10 @@ fn stop(
     if !crate::pause::has_only_supervised_members(context, &group).ok()? {
         return None;
     }
+    let delay = service.processor()?.max_producer_delay.unwrap_or_default();
+    let limit = if delay * 2 < TIMEOUT { TIMEOUT } else { SHORT_TIMEOUT };
     let start = Instant::now();
-    let is_interrupted = || signal.load(Ordering::Relaxed) || start.elapsed() > TIMEOUT;
+    let is_interrupted = || signal.load(Ordering::Relaxed) || start.elapsed() > limit;
     let _savepoint = drain_if_busy(context, &group, &is_interrupted, observer).unwrap_or_else(|error| {
         observer.notify(Event::Warning(&format!(
             "`{name}` stops without a savepoint: {error}. Run this flow again before an edit that needs a migration"
@@ -110,13 +111,13 @@ fn drain_if_busy(
     if !is_busy(context, group).map_err(failed)? {
         return Ok(None);
     }
-    observer.notify(Event::Notice(&savepoint::pausing_notice(group.name())));
+    observer.notify(Event::Notice(&format!("{}; Ctrl-C skips this", savepoint::pausing_notice(group.name()))));
     let client = GroupClient::connect(context, group, is_interrupted)?;
     let savepoint = Savepoint::claim(&client)?;
     match savepoint.drain(&client) {
         Ok(true) => Ok(Some(savepoint)),
         Ok(false) => Err(SavepointError::Unanswered),
-        Err(_) if client.is_interrupted() => Err(SavepointError::Undrained(None)),
+        Err(_) if client.is_interrupted() => Err(SavepointError::Cluster("its drain has not ended in time".to_owned())),
         Err(error) => Err(error),
     }
 }

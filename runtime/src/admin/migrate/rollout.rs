@@ -1,6 +1,6 @@
 //! Decides whether `SERVICE admin migrate` has anything to do, without disturbing the running instances.
 //!
-//! An exported deployment runs that command before every start of an instance, and often several at once.
+//! An exported deployment checks this before every start of an instance, and often starts several at once.
 
 use topology_codec::internal::migration::{Force, MigrateRequest};
 
@@ -9,6 +9,14 @@ use crate::admin::driver::Driver;
 use crate::admin::savepoint::Savepoint;
 use crate::processor::Processor;
 use crate::service::ServiceError;
+
+/// Whether the state needs a migration, with or without consent.
+pub(in crate::admin) async fn is_due(
+    processor: &Processor,
+    driver: &Driver<MigrateRequest>,
+) -> Result<bool, ServiceError> {
+    is_needed(processor, Force::No, Losses::Accepted, driver).await
+}
 
 /// Waits for other commands, and claims the savepoint. Returns `None` if no migration is needed, or no longer.
 pub(super) async fn claim_if_needed<'d>(

@@ -30,6 +30,11 @@ impl SavepointExchange {
         is_admitted
     }
 
+    /// Whether the instance is in its group, and no command has paused it.
+    pub(crate) fn is_processing(&self) -> bool {
+        self.has_joined.load(Ordering::Relaxed) && self.request.borrow().is_none() && self.admits_member()
+    }
+
     /// Lets the instance return after each absence, if `check` passes. Ends only if a starting instance is refused.
     pub(crate) async fn readmit<F>(&self, service: &Service, check: impl Fn() -> F) -> ServiceError
     where

@@ -27,16 +27,17 @@ const ACTIVE_INTERVAL: Duration = Duration::from_millis(50);
 const DENIED_INTERVAL: Duration = Duration::from_mins(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Follows the instructions at the offset of `topic` until the service ends.
+/// Follows the instructions at the offset of `topic` until the service ends. `flow` is the digest of its flow.
 pub(crate) fn spawn(
     exchange: SavepointExchange,
-    topic: &'static str,
+    (topic, flow): (&'static str, u32),
     group: &str,
     service: &Service,
 ) -> Result<Arc<SavepointExchange>, ServiceError> {
     let exchange = Arc::new(exchange);
     let config = message_config(for_bulk_reads(consumer_config(service, group)));
-    let follower = RequestFollower { exchange: Arc::clone(&exchange), topic, shutdown: service.shutdown().clone() };
+    let follower =
+        RequestFollower { exchange: Arc::clone(&exchange), topic, flow, shutdown: service.shutdown().clone() };
     let thread = thread::Builder::new().name("savepoint".to_owned());
     thread.spawn(move || follower.run(&config)).map_err(ServiceError::Threads)?;
     Ok(exchange)
@@ -55,6 +56,7 @@ pub(crate) fn message_config(mut config: ClientConfig) -> ClientConfig {
 struct RequestFollower {
     exchange: Arc<SavepointExchange>,
     topic: &'static str,
+    flow: u32,
     shutdown: Shutdown,
 }
 
@@ -88,7 +90,7 @@ impl RequestFollower {
                 matches!(instruction, Instruction::Pause(request) if request.round == status.round)
                     && published.get(partition) != Some(&*status)
             });
-            match publish(client, &changed) {
+            match publish(client, &changed, self.flow) {
                 Ok(()) => published.extend(changed),
                 Err(error) => fail_if_denied(error)?,
             }
@@ -103,9 +105,11 @@ impl RequestFollower {
         presence.send_if_modified(|presence| {
             let next = match (*presence, instruction) {
                 (Presence::Retired, _) | (_, Instruction::Claim) => *presence,
-                (_, Instruction::Retire) if has_joined.load(Ordering::Relaxed) => Presence::Retired,
+                (_, Instruction::Retire(flow)) if flow != Some(self.flow) && has_joined.load(Ordering::Relaxed) => {
+                    Presence::Retired
+                }
                 (_, Instruction::Leave) => Presence::Absent,
-                (Presence::Absent, _) | (_, Instruction::Retire) => Presence::Returning,
+                (Presence::Absent, _) | (_, Instruction::Retire(_)) => Presence::Returning,
                 (unchanged, _) => unchanged,
             };
             std::mem::replace(presence, next) != next
@@ -169,12 +173,12 @@ impl RequestLease {
     }
 }
 
-fn publish(client: &StandaloneConsumer, statuses: &Statuses) -> KafkaResult<()> {
+fn publish(client: &StandaloneConsumer, statuses: &Statuses, flow: u32) -> KafkaResult<()> {
     let mut list = TopicPartitionList::new();
     for ((topic, partition), status) in statuses {
         let mut element = list.add_partition(topic, *partition);
         element.set_offset(Offset::Offset(0))?;
-        element.set_metadata(status.to_metadata());
+        element.set_metadata(status.to_metadata(flow));
     }
     if statuses.is_empty() { Ok(()) } else { client.commit(&list, CommitMode::Sync) }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use auth::kafka::ClientConfig;
 use topology_codec::offset_metadata::parts::OffsetMetadata;
 
+use crate::admin::auto_migration;
 use crate::client::config;
 use crate::client::producer::Producer;
 use crate::client::standalone::for_bulk_reads;
@@ -59,6 +60,12 @@ impl Processor {
         embed::spawn(info, config, routes, async move |service| self.join_group(endpoints, &service).await)
     }
 
+    /// Identifies the flow in the messages of a savepoint.
+    pub(crate) fn flow_digest(&self) -> u32 {
+        let settings = &self.application.enrich_config.settings;
+        self.application.flow_digest(self.streams.identities.iter().map(|it| it.resolve(settings).to_bytes()).collect())
+    }
+
     fn follow_savepoints(&self, service: &Service) -> Result<Option<Arc<SavepointExchange>>, ServiceError> {
         let Some(layout) = self.layout() else { return self.application.follow_savepoints_without_state(service) };
         if layout.repair.is_aggregate {
@@ -69,7 +76,7 @@ impl Processor {
         let waits = u32::try_from(2 * declared.shuffles.len()).unwrap_or(u32::MAX);
         let delay = Duration::from_millis(declared.limits.producer_delay.unsigned_abs()).saturating_mul(waits);
         let exchange = SavepointExchange::new(layout.inputs, layout.internal, delay);
-        follower::spawn(exchange, layout.changelogs[0], self.application.group, service).map(Some)
+        follower::spawn(exchange, (layout.changelogs[0], self.flow_digest()), self.application.group, service).map(Some)
     }
 
     async fn join_group(mut self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
@@ -81,7 +88,7 @@ impl Processor {
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
         let savepoint = self.follow_savepoints(service)?;
         let formats = self.repartition_formats(service.settings().write_format());
-        let Self { mut application, streams, .. } = self;
+        let Self { application, streams, .. } = &self;
         let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
         if has_state || recovery.is_some() {
             service.settings().require_read_committed()?;
@@ -89,6 +96,8 @@ impl Processor {
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
+        auto_migration::before_start(&self, service).await;
+        let Self { mut application, streams, .. } = self;
         if let Some((producer, recovery)) = producer.as_ref().zip(recovery.as_ref()) {
             formats.start(producer, recovery);
         }
@@ -117,7 +126,7 @@ impl Processor {
             checkpointer: guard.clone().map(|guard| guard as _),
             handle: Arc::clone(&endpoints.queries.group),
             has_callers: calls.is_some(),
-            savepoint,
+            savepoint: savepoint.clone(),
         };
         let (directory, mut globals) = (state_directory(service), streams.globals);
         if streams.has_globals_on_disk {
@@ -144,6 +153,7 @@ impl Processor {
         poller::spawn(&resources.ends, inputs, &config, service)?;
         let outcome = tokio::select! {
             outcome = group::run(service, membership, routes, check_state) => outcome,
+            never = auto_migration::before_stop(savepoint.as_deref(), application.group, service) => never,
             never = memory_limit::watch(service), if has_state => match never {},
         };
         if let Some(snapshots) = snapshots {

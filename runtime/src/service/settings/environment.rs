@@ -334,6 +334,15 @@ impl Environment {
         }
     }
 
+    pub(super) fn auto_migrates(&mut self) -> bool {
+        const AUTO_MIGRATE: &str = "TOPOLOGY_AUTO_MIGRATE";
+        let value = self.take(AUTO_MIGRATE).unwrap_or_default().to_ascii_lowercase();
+        if !matches!(value.as_str(), "" | "on" | "off") {
+            self.problem(AUTO_MIGRATE, format!("expected on or off, found `{value}`"));
+        }
+        value == "on"
+    }
+
     pub(super) fn on_gap(&mut self) -> OnGap {
         const ON_GAP: &str = "TOPOLOGY_ON_GAP";
         match self.take(ON_GAP).map(|text| text.to_ascii_lowercase()).as_deref() {

@@ -132,6 +132,7 @@ fn lists_the_allowed_values() {
         ("TOPOLOGY_STATE_MEMORY", "128", "such as 512MiB or 2GiB, found `128`"),
         ("TOPOLOGY_STATE_MEMORY", "0MiB", "a size of at least 1MiB"),
         ("TOPOLOGY_STUCK_AFTER", "60", "a duration such as 90s or 5m, or off, found `60`"),
+        ("TOPOLOGY_AUTO_MIGRATE", "yes", "on or off, found `yes`"),
         ("TOPOLOGY_ON_GAP", "fail", "warn or stop, found `fail`"),
         ("TOPOLOGY_KAFKA_LINGER_MS", "soon", "linger.ms"),
         ("TOPOLOGY_KAFKA_LINGR_MS", "5", "lingr.ms"),
