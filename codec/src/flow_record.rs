@@ -14,7 +14,7 @@
 //! * `replaced`: marks the offsets from which a rollback would repeat records.
 //! * `switch`: finds the steps that must be drained before a new path starts at the end of its source.
 //! * `unrecorded`: makes a new path wait until the stores downstream have recorded it.
-//! * `unchecked`: refuses it if the changelog of such a store is hidden.
+//! * `unchecked`: makes it wait if the changelog of such a store is hidden.
 //! * `history`: finds the earlier flows among the offsets and records of a cluster.
 //! * `search`: finds the last record in a changelog.
 //! * `legacy`: the marks and commit times that the procedures of release 0.2.0 rely on.
@@ -147,6 +147,11 @@ impl FlowRecord {
             Conflict::UncheckedSink(_) => format!(
                 "run `topology migrate`, or grant it Read on the topics with the prefix `{}`",
                 self.name_prefix()
+            ),
+            Conflict::Outdated(_) => format!(
+                "run `topology migrate {}`, unless its offsets have expired or were reset; or {}",
+                self.service,
+                self.pending().remedy()
             ),
             _ => self.pending().remedy(),
         }

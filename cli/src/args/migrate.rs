@@ -20,6 +20,9 @@ pub(crate) struct MigrateArgs {
     /// Read this stage or field from the sources again, also without an edit. Repeatable.
     #[arg(long, value_name = "STAGE[.FIELD]")]
     pub(crate) backfill: Vec<String>,
+    /// Empty the stores that cannot be converted. If no instance runs, also discard the records in flight.
+    #[arg(long, requires = "processor")]
+    pub(crate) force: bool,
     /// Do not prompt before the plan is applied, or before stored values or output rows are deleted or replaced.
     #[arg(short, long)]
     pub(crate) yes: bool,

@@ -9,7 +9,7 @@ use operate::plan::{PlanReport, PlanRequest};
 use provision::Plan;
 use provision::plan::Change;
 use topology::Topology;
-use topology::ir::{Cluster, Service};
+use topology::ir::{Cluster, Processor, Service};
 
 use self::backfill::Backfills;
 pub(crate) use self::resources::MigrationResources;
@@ -24,7 +24,7 @@ use crate::reports::{options, print};
 use crate::session::{self, Session};
 use crate::{planning, unresponsive};
 
-pub(crate) const PATH_QUESTION: &str = "Start the new path without this state and these results?";
+pub(crate) const PATH_QUESTION: &str = "Start the new path with these effects?";
 
 /// One run of the command.
 struct MigrateCommand<'a> {
@@ -54,10 +54,22 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let selected = selected(topology, &plan, named)?;
     let mut services = migrate::candidates(topology, &plan);
     services.retain(|service| selected.iter().any(|own| own.name == service.name));
+    let is_forced = |service: &Service| {
+        let is_only_on_path =
+            migrate::is_on_new_path(&plan, service) && !service.processor().is_some_and(Processor::has_state);
+        args.force && !is_only_on_path && named.is_some_and(|named| named.name == service.name)
+    };
     for service in &selected {
+        if is_forced(service) {
+            migrate::require_no_conflict(&plan, service)?;
+            services.extend(services.iter().all(|other| other.name != service.name).then_some(*service));
+            continue;
+        }
         match migrate::require_no_rebuild(&plan, service) {
             // The backfill takes the place of the migration, and checks that it covers the whole edit.
-            Err(_) if backfills.includes(service) => services.retain(|other| other.name != service.name),
+            Err(_) if backfills.includes(service) && !migrate::is_on_new_path(&plan, service) => {
+                services.retain(|other| other.name != service.name);
+            }
             checked => checked?,
         }
     }
@@ -67,9 +79,12 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
         return Ok(ExitStatus::Clean);
     }
 
-    services.retain(|service| paths.is_empty() || migrate::needs_savepoint(&plan, service));
+    services.retain(|service| paths.is_empty() || is_forced(service) || migrate::needs_savepoint(&plan, service));
     if args.change.dry_run && plan.steps.iter().any(|step| matches!(step.change, Change::CreateTopic(_))) {
         // The new build cannot check the state without its topics.
+        if args.force {
+            terminal.report("what `--force` discards is not listed, because it is counted once the plan is applied");
+        }
         let mut report = MigrationReport::planned(&plan, &services, &paths);
         backfills.describe(&mut report);
         print(&report, text, args.change.format, terminal);
@@ -85,13 +100,20 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let resources =
         MigrationResources { request: &request, plan: &plan, desired: &desired, connection: &connection, terminal };
     if !args.change.dry_run {
+        let stopped =
+            needed.iter().filter(|it| is_forced(it) || backfills.includes(it) || migrate::needs_savepoint(&plan, it));
+        for (service, executables) in stopped.zip(executables.iter().cycle()) {
+            let program = executables.program(service)?;
+            ProcessorMigration::check_instances(&session.context, &program, options(args.change, &terminal))?;
+        }
         resources.apply_before_handover()?;
     }
     let mut migrations = Vec::new();
     for (service, executables) in services.iter().zip(executables.iter().cycle()) {
         terminal.step("Checking", &format!("the state of {}", service.name));
         let program = executables.program(service)?;
-        migrations.extend(ProcessorMigration::prepare(&session.context, program, &plan, &terminal)?);
+        let prepare = if is_forced(service) { ProcessorMigration::prepare_forced } else { ProcessorMigration::prepare };
+        migrations.extend(prepare(&session.context, program, &plan, &terminal)?);
     }
     command.execute((&paths, &migrations), executables.as_ref(), &resources)
 }
@@ -122,7 +144,15 @@ impl<'a> MigrateCommand<'a> {
         let mut paths = PathMigration::prepare(&self.session.context, request.topology, plan)?;
         // On a cluster of `up`, services have full access.
         if matches!(request.environment.cluster, Cluster::External(_)) {
-            paths.include_added(plan, selected)?;
+            for name in paths.include_added(plan, selected)? {
+                self.scope.terminal.report(&format!(
+                    "warning: `{name}` has an added path, and is running. If its new version may not read the changelogs of \
+                     other processors, stop `{name}` and run this command again"
+                ));
+            }
+        }
+        if self.args.force {
+            paths.force()?;
         }
         paths.check()?;
         if !self.args.change.dry_run && !self.args.change.restart && paths.is_supervised()? {
@@ -142,10 +172,13 @@ impl<'a> MigrateCommand<'a> {
         if plan.is_blocked() {
             return Err(plan::blocked(plan));
         }
-        let topology = self.session.checked(terminal)?.0.deployable(terminal)?;
+        self.session.checked(terminal)?.0.deployable(terminal)?;
         // The plan also has the topics and ACLs of the processors that are not migrated.
-        plan::refuse_other_conflicts(topology, plan, selected)?;
-        self.session.target.permit(plan)?;
+        plan::refuse_other_conflicts(plan, selected)?;
+        if !self.args.change.dry_run {
+            self.session.target.permit_deletion()?;
+            self.session.target.permit(plan)?;
+        }
         Ok(self.args.change.dry_run || self.confirm("Apply this plan?", "review the plan above, and pass `--yes`")?)
     }
 
@@ -174,19 +207,24 @@ impl<'a> MigrateCommand<'a> {
                 terminal.step("Migrated", "the path");
             }
             for migration in migrations {
-                migration.run(&terminal)?;
+                migration.run(&terminal).map_err(|failure| paths.explain(failure))?;
                 terminal.step("Migrated", migration.processor());
             }
-        }
-        // A dry run has not migrated the state, and so cannot count the rows that differ from it.
-        if let Some(executables) = executables.filter(|_| !options.dry_run || migrations.is_empty()) {
-            self.backfills.run(executables, &mut report)?;
         }
         if !options.dry_run {
             resources.apply_after_handover()?;
             for processor in paths.processors() {
-                terminal.report(&format!("start the new version of `{processor}` now"));
+                terminal.report(&format!("start the new version of `{processor}` now, for example with `topology up`"));
             }
+        }
+        // A dry run has not migrated the state, and so cannot count the rows that differ from it.
+        if let Some(executables) = executables.filter(|_| !options.dry_run || migrations.is_empty()) {
+            for migration in migrations.iter().filter(|_| !self.args.backfill.is_empty() && !options.restart) {
+                let name = migration.processor();
+                terminal
+                    .report(&format!("`{name}` has stopped: start its new version now, while the sources are read"));
+            }
+            self.backfills.run(executables, &mut report)?;
         }
         print(&report, text, self.args.change.format, terminal);
         Ok(ExitStatus::Clean)

@@ -6,11 +6,13 @@
 //! * `fields`: matches the fields of two versions of an aggregation.
 //! * `derivation`: the edits whose results are recomputed from stored rows.
 //! * `emptying`: the stores that start empty, by themselves or under `--force`.
+//! * `returning`: the stores of removed stages that come back.
 //! * `window`: the edits of tumbling and hopping windows.
 
 mod fields;
 mod derivation;
 mod emptying;
+mod returning;
 mod window;
 
 use std::collections::BTreeSet;
@@ -20,8 +22,9 @@ use serde::{Deserialize, Serialize};
 use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
 pub use derivation::{Derivation, SinkChanges};
-pub use emptying::{Force, is_independent, shared_retractions};
+pub use emptying::{Force, shared_retractions};
 pub use fields::{FieldChange, Verb, field_changes, field_sources};
+pub use returning::Returning;
 pub use window::{EarlierWindows, WindowChange, WindowDefinition, earlier_windows};
 
 /// The property of an aggregation that has fields, retracts nothing, and whose old rows only derived stages compute again.
@@ -53,7 +56,7 @@ pub struct Migration {
     /// The sinks and stores downstream that keep rows which the new flow may never replace or delete.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub stale: BTreeSet<String>,
-    /// A line with the count of each kind of entry or record that is deleted. Only the service knows them.
+    /// A line for each kind of entry or record that is lost. Only the service can count them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub discarded: Vec<String>,
     /// The fields of the new version, followed by the dropped ones.
@@ -107,6 +110,11 @@ impl Migration {
             window: WindowChange::between(own, recorded),
             ..Self::default()
         }
+    }
+
+    /// The migration that changes no value of a store.
+    pub fn keeping(own: &StateIdentity) -> Self {
+        Self::converting(own, own)
     }
 
     /// The lines of a report that follow those of the fields.

@@ -61,6 +61,11 @@ impl RetiredChangelogs {
         format!("changelog `{changelog}` lacks the records that were processed while the flow did not have its stage")
     }
 
+    #[cfg(feature = "admin")]
+    pub(crate) fn remove(&mut self, id: u64) {
+        self.0.retain(|other| *other != id);
+    }
+
     /// Keeps the first ids, and returns whether there were more.
     pub(super) fn truncate(&mut self, count: usize) -> bool {
         let had_more = self.0.len() > count;

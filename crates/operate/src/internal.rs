@@ -57,7 +57,7 @@ pub mod offsets {
 pub mod migrate {
     pub use crate::migrate::{
         MigrationReport, PathMigration, ProcessorMigration, StoreReport, candidates, changes_paths, is_on_new_path,
-        needs_conversion, needs_savepoint, require_no_rebuild,
+        needs_conversion, needs_savepoint, require_no_conflict, require_no_rebuild,
     };
 }
 
@@ -69,5 +69,7 @@ pub mod plan {
     pub use crate::plan::partial::{can_precede_remedy, require_matches, select, selectors_of};
     pub use crate::plan::pipeline::{require_strict, track_revision};
     pub use crate::plan::saved::remaining_steps;
-    pub use crate::plan::state::{refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state};
+    pub use crate::plan::state::{
+        RefusalMarks, refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state,
+    };
 }

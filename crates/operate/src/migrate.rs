@@ -22,7 +22,7 @@ use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
 use codec::internal::dropped::DroppedStages;
-use codec::internal::migration::{MigrateRequest, MigratedStore, SinkChanges, WindowChange};
+use codec::internal::migration::{Force, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
 use launch::supervisor::Action;
@@ -34,8 +34,10 @@ use topology::compatibility::internal::StoreChange;
 use topology::ir::Service;
 
 pub use self::paths::PathMigration;
+pub(crate) use self::preconditions::cannot_migrate;
 pub use self::preconditions::{
-    candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_rebuild,
+    candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_conflict,
+    require_no_rebuild,
 };
 use self::process::MigratorProcess;
 use crate::context::ClusterContext;
@@ -78,6 +80,7 @@ pub struct StoreReport {
 pub struct ProcessorMigration<'a> {
     context: &'a ClusterContext,
     program: ServiceProgram<'a>,
+    force: Force,
     /// What it will write to output topics.
     pub sinks: SinkChanges,
     /// What it will do.
@@ -118,8 +121,30 @@ impl<'a> ProcessorMigration<'a> {
         plan: &Plan,
         observer: &dyn Observer,
     ) -> Result<Option<Self>, Failure> {
+        Self::check_state(context, (program, Force::No), plan, observer)
+    }
+
+    /// Like [`prepare`](Self::prepare), but empties the stores that cannot be converted. If no instance runs, it also
+    /// discards the records in flight.
+    pub fn prepare_forced(
+        context: &'a ClusterContext,
+        program: ServiceProgram<'a>,
+        plan: &Plan,
+        observer: &dyn Observer,
+    ) -> Result<Option<Self>, Failure> {
+        let is_stopped = context.group(program.service.name.as_str())?.status.consumers.is_empty();
+        let force = if is_stopped { Force::StoresAndRecords } else { Force::Stores };
+        Self::check_state(context, (program, force), plan, observer)
+    }
+
+    fn check_state(
+        context: &'a ClusterContext,
+        (program, force): (ServiceProgram<'a>, Force),
+        plan: &Plan,
+        observer: &dyn Observer,
+    ) -> Result<Option<Self>, Failure> {
         let name = program.service.name.as_str();
-        let mut prepared = Self { context, program, sinks: SinkChanges::default(), stores: Vec::new() };
+        let mut prepared = Self { context, program, force, sinks: SinkChanges::default(), stores: Vec::new() };
         let report = |stage: &str, verbs| StoreReport {
             processor: name.to_owned(),
             stage: stage.to_owned(),
@@ -127,8 +152,7 @@ impl<'a> ProcessorMigration<'a> {
             loses_values: false,
         };
         // A plan only samples the changelogs, so the service decides what is converted.
-        let mut stores =
-            prepared.start(MigrateRequest { dry_run: true, ..MigrateRequest::default() }, observer)?.finish()?;
+        let mut stores = prepared.start(MigrateRequest { force, dry_run: true }, observer)?.finish()?;
         settings::require_declared(&stores, plan, name)?;
         prepared.sinks = stores.iter_mut().find_map(|store| store.sinks.take()).unwrap_or_default();
         // The partitions of a store can differ, for example if some are empty. The largest change is reported.
@@ -156,11 +180,17 @@ impl<'a> ProcessorMigration<'a> {
             }
             match prepared.stores.iter_mut().find(|store| store.stage == *stage) {
                 // Only the plan reports the edits upstream of a store.
-                Some(store) if store.verbs.len() < verbs.len() => store.verbs.clone_from(verbs),
+                Some(store) if store.verbs.len() < verbs.len() && force == Force::No => store.verbs.clone_from(verbs),
                 Some(_) => {}
                 None => prepared.stores.push(report(stage, verbs.clone())),
             }
         }
+        // The report of its base usually has the only line of a derived store.
+        let others = prepared.stores.iter().filter(|store| store.verbs.len() > 1);
+        let lines: Vec<String> = others.flat_map(|store| store.verbs.clone()).collect();
+        prepared
+            .stores
+            .retain(|store| !matches!(&store.verbs[..], [line] if line.contains(": derive") && lines.contains(line)));
         prepared.stores.extend(abandoned::reports(plan, prepared.program.service));
         Ok((!prepared.stores.is_empty()).then_some(prepared))
     }
@@ -176,7 +206,8 @@ impl<'a> ProcessorMigration<'a> {
         Self::check_instances(self.context, &self.program, options)
     }
 
-    pub(crate) fn check_instances(
+    /// Like [`check`](Self::check), before a migration is prepared.
+    pub fn check_instances(
         context: &ClusterContext,
         program: &ServiceProgram<'_>,
         options: ChangeOptions<'_>,
@@ -206,7 +237,7 @@ impl<'a> ProcessorMigration<'a> {
     /// continue, unless they have not followed the savepoint: their executable is already the new build.
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
         let name = self.processor();
-        let migrator = self.start(MigrateRequest { dry_run: false, ..MigrateRequest::default() }, observer)?;
+        let migrator = self.start(MigrateRequest { force: self.force, dry_run: false }, observer)?;
         let savepoint = savepoint::reach(self.context, name, observer)?;
         self.require_no_partial_aggregates()?;
         let group = self.context.group(name)?;
@@ -216,7 +247,7 @@ impl<'a> ProcessorMigration<'a> {
             self.drop_stages()?;
             migrator.finish()?;
             let stopped = self.control(Action::Stop, &instances, observer);
-            savepoint.retire();
+            savepoint.retire_other_flows(&self.program);
             return stopped.map(|()| instances);
         }
         if !group.status.consumers.is_empty() && pause::supervised(self.context, &group)?.is_empty() {
@@ -236,7 +267,7 @@ impl<'a> ProcessorMigration<'a> {
         let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
             self.require_no_partial_aggregates()?;
             self.drop_stages()?;
-            migrator.finish().inspect(|_| savepoint.retire())
+            migrator.finish().inspect(|_| savepoint.retire_other_flows(&self.program))
         });
         converted.map(|_| instances).map_err(|failure| {
             let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
@@ -271,7 +302,7 @@ impl<'a> ProcessorMigration<'a> {
         abandoned::require_drained(self.context, &group)?;
         let is_internal = |topic: &str| !group.reads(topic) && codec::pack::may_hold_packs(topic);
         let partitions: Vec<_> = group.positions.keys().filter(|(topic, _)| is_internal(topic)).cloned().collect();
-        if partitions.is_empty() {
+        if partitions.is_empty() || self.force == Force::StoresAndRecords {
             return Ok(());
         }
         let search =
@@ -281,7 +312,8 @@ impl<'a> ProcessorMigration<'a> {
             Ok(Some(_)) => Err(Failure::findings(format!(
                 "`{name}` is not at a savepoint: it has unread partial aggregates, which the new flow may be unable to read"
             ))
-            .help("start the previous flow, built with this release, and deploy the edit while it is running")),
+            .help(format!("start the previous flow, built with this release, and deploy the edit while it is running; or discard them \
+                   with `topology migrate {name} --force`"))),
             Err(why) => Err(Failure::environment(format!("cannot read the repartition topics of `{name}`: {why}"))
                 .help("check that this principal has Read on them, and run the command again")),
         }

@@ -1,10 +1,11 @@
 //! Converts the state of an earlier flow for the flow of this build, for `topology migrate`.
 //!
 //! All stores are converted in one transaction, while the group is locked. Every entry of a converted store is written
-//! again, so a restore arrives at the new state from any snapshot. Other stores, watermarks and offsets stay as they are.
+//! again, so a restore arrives at the new state from any snapshot. Other stores and the source offsets stay as they are.
 //!
 //! * [`rollout`]: decides whether a command without the CLI has anything to do.
 //! * [`survey`]: finds the changelog partitions that need a migration.
+//! * [`missed_records`]: the stages that return, and the records in flight under `--force`.
 //! * [`conflicts`]: refuses the edits that only the CLI can migrate.
 //! * [`partition`]: collects the entries of one of them, and converts them.
 //! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
@@ -12,6 +13,7 @@
 
 pub(super) mod rollout;
 mod survey;
+mod missed_records;
 mod conflicts;
 mod partition;
 mod read_ahead;
@@ -22,7 +24,7 @@ use std::fmt::Display;
 use std::io;
 
 use tokio::task::block_in_place;
-use topology_codec::internal::migration::{MigrateRequest, MigratedStore};
+use topology_codec::internal::migration::{Force, MigrateRequest, MigratedStore};
 use topology_codec::internal::migration_status::MigrationStatus;
 
 use super::driver::{Driver, blocking, error};
@@ -30,9 +32,11 @@ use super::replay::DerivedRows;
 use super::savepoint::Savepoint;
 use super::terminal::note;
 use super::writer::{StateRecord, StateWriter};
+use crate::client::standalone::with_small_fetches;
 use crate::processor::Processor;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::Recovery;
+use missed_records::MissedRecords;
 pub(super) use partition::PartitionMigration;
 use read_ahead::ReadAhead;
 pub(super) use status::RowCounter;
@@ -56,15 +60,21 @@ pub(super) async fn run(
 
 pub(super) async fn migrate(
     processor: Processor,
-    request: MigrateRequest,
+    mut request: MigrateRequest,
     losses: Losses,
-    driver: Driver<MigrateRequest>,
+    mut driver: Driver<MigrateRequest>,
 ) -> Result<(), ServiceError> {
+    driver.config = with_small_fetches(driver.config);
     let layout = processor.layout().filter(|layout| !layout.repair.is_aggregate);
     let layout = layout.ok_or_else(|| error("the service has no state to migrate", "name a stateful processor"))?;
     // This names a changelog that does not exist yet.
     driver.partitions(&layout.changelogs)?;
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
+    // Running instances drain their records.
+    if request.force == Force::StoresAndRecords && !driver.members()?.is_empty() {
+        request.force = Force::Stores;
+    }
+    let flow = processor.flow_digest();
     let mut savepoint = None;
     if driver.terminal.is_some() && !request.dry_run {
         savepoint = Box::pin(rollout::claim_if_needed(&processor, request.force, losses, &driver)).await?;
@@ -80,7 +90,10 @@ pub(super) async fn migrate(
         savepoint.iter().try_for_each(Savepoint::empty_group)?;
     }
     let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
-    let mut partitions = survey::outdated(&processor, request.force, &driver).await?;
+    if let Some(savepoint) = savepoint.as_ref().filter(|_| request.force != Force::StoresAndRecords) {
+        savepoint.require_no_abandoned_records(&processor.application.own_topics)?;
+    }
+    let (mut partitions, missed) = survey::survey(&processor, request.force, &driver).await?;
     if partitions.is_empty() {
         if driver.terminal.is_some() {
             note("no store needs a migration");
@@ -92,25 +105,29 @@ pub(super) async fn migrate(
     }
     if let Some(group) = &group {
         require_consent(&partitions, losses)?;
-        group.check_drained().await?;
+        if missed.in_flight.is_empty() {
+            group.check_drained().await?;
+        }
     }
     read_ahead::read(&mut partitions, ahead, &driver).await?;
     partition::windows::share_boundaries(&mut partitions);
     let mut derived = Box::pin(DerivedRows::compute(processor, &partitions, &driver)).await?;
     let mut stores = match group {
-        Some(group) => commit(group, (&partitions, derived.as_mut()), losses, &driver)?,
+        Some(group) => commit((group, &missed), (&partitions, derived.as_mut()), losses, &driver).await?,
         None => block_in_place(|| convert(&partitions, None, &driver))?,
     };
     if let Some((last, derived)) = stores.last_mut().zip(derived) {
         last.sinks = Some(derived.sinks);
     }
-    savepoint.into_iter().for_each(Savepoint::retire);
+    if let Some(savepoint) = savepoint {
+        savepoint.retire_other_flows(flow);
+    }
     stores.iter().try_for_each(|store| driver.send(store))
 }
 
 /// Writes the converted and the derived rows in one transaction, which an unreadable value aborts.
-fn commit(
-    group: LockedGroup<'_>,
+async fn commit(
+    (group, missed): (LockedGroup<'_>, &MissedRecords),
     (partitions, derived): (&[PartitionMigration], Option<&mut DerivedRows>),
     losses: Losses,
     driver: &Driver<MigrateRequest>,
@@ -121,16 +138,19 @@ fn commit(
             "pass `--yes` to write these rows; nothing was changed",
         ));
     }
-    partitions.iter().try_for_each(PartitionMigration::check_due_results)?;
+    let mut kept = partitions.iter().filter(|one| !one.migration.is_emptied);
+    kept.try_for_each(PartitionMigration::check_due_results)?;
     let (records, bytes) = derived.as_ref().map_or((0, 0), |rows| rows.size);
     let size = partitions.iter().map(PartitionMigration::size).fold(Size { records, bytes }, Size::plus);
     let mut stores = Vec::new();
-    group.commit(size.timeout(), |writer| {
+    let checkpoints = missed.checkpoints(driver).await?;
+    group.commit(size.timeout(), missed, |writer| {
         let mut write = |record: StateRecord<'_>| writer.write(record).map_err(not_migrated);
         partitions.iter().try_for_each(|partition| partition.begin_rewrite(&mut write))?;
         derived.map_or(Ok(()), |rows| rows.write(writer, driver.service.shutdown())).map_err(not_migrated)?;
         stores = convert(partitions, Some(writer), driver)?;
-        partitions.iter().try_for_each(|partition| partition.end_rewrite(&mut write))
+        partitions.iter().try_for_each(|partition| partition.end_rewrite(&mut write))?;
+        writer.write_checkpoints(&checkpoints).map_err(not_migrated)
     })?;
     Ok(stores)
 }

@@ -23,6 +23,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::checkpoint::placement::StateTopics;
 use crate::streams::checkpoint::{Layout, Repair};
 use crate::streams::derivable::{DerivableBranch, ForwardRow};
+use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::GlobalTable;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::resources::StreamResources;
@@ -49,6 +50,8 @@ pub(crate) struct Definition {
     pub(crate) schemas: Vec<StoreSchema>,
     /// The identity of each store: the definitions that its content depends on.
     pub(crate) identities: Vec<StoreIdentity>,
+    /// Each changelog with the state that has its store.
+    pub(crate) state_types: Vec<(&'static str, StateType)>,
     pub(crate) topics: Vec<StateTopics>,
     pub(crate) derivable: Vec<DerivableBranch>,
     /// The repartition topics that can hold packs.
@@ -100,6 +103,7 @@ impl Processor {
         self.streams.identities.extend(state_type.identities());
         state_type.create().each(&mut |changelog, store| {
             self.streams.changelogs.push(changelog);
+            self.streams.state_types.push((changelog, state_type));
             self.streams.dated.extend(store.has_dated_values().then_some(changelog));
             self.streams.windowed.extend(store.window_fingerprint().map(|fingerprint| (changelog, fingerprint)));
             self.application.sink(Topic::<Bytes, Nullable<Bytes>>::on_cluster(changelog));

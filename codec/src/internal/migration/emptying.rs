@@ -32,6 +32,11 @@ impl Migration {
         let names = own.fields.iter().map(|field| field.name.clone()).chain(own.fields.is_empty().then(String::new));
         fields.splice(..0, names.map(|name| FieldChange { name, verb: Verb::Restart, was: None }));
         let mut migration = Self { fields, is_emptied: true, ..Self::converting(own, recorded) };
+        if property(own, OPERATION).contains("table") {
+            let line = "the table does not read its topic again, so every join with it misses a row until that is \
+                        written again; `topology replay` keeps the rows";
+            migration.discarded.push(line.to_owned());
+        }
         migration.derivation = Derivation::downstream(own, recorded, &migration);
         let stale = underived(own, DependencyKind::Deletions).filter(|(_, one)| one.stage != own.stage);
         migration.note_stale_rows(stale.map(|(_, dependency)| dependency));
@@ -74,7 +79,7 @@ pub(super) fn starts_empty(own: &StateIdentity, recorded: &StateIdentity) -> boo
 
 /// Whether the results of later records are right although the store lacks earlier ones. A table would lack rows, and
 /// an aggregation that retracts must agree with the stores upstream.
-pub fn is_independent(own: &StateIdentity) -> bool {
+pub(super) fn is_independent(own: &StateIdentity) -> bool {
     let operation = property(own, OPERATION);
     !operation.contains("table") && !operation.starts_with("foreign-key") && shared_retractions(own).next().is_none()
 }

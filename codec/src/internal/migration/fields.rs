@@ -86,8 +86,8 @@ fn is_comparable(
     if !now.digests.iter().any(|digest| before.digests.contains(digest)) {
         return new.arguments == old.arguments;
     }
-    // The settings of a migration may not be those of the deployment, so they restart nothing.
-    now.difference(Some(before)).is_none()
+    // Neither a schema, whose edit may be an accident, nor a setting, which a deployment can override, restarts it.
+    now.difference(Some(before)).is_none_or(|reason| !reason.contains("`functions`"))
         || own.fields.iter().filter(|field| compares(own, &field.name)).count() > 1
         || !changed_settings(own, recorded).is_empty()
 }

@@ -42,7 +42,8 @@ pub(super) fn require_drained(context: &ClusterContext, group: &Group) -> Result
         Ok(Some(lag)) => Err(Failure::findings(format!(
             "cannot migrate `{name}`: an internal topic that its new flow does not read has unread records (lag {lag})"
         ))
-        .help("start the previous flow, built with this release, and deploy the edit while it is running")),
+        .help("start the previous flow, built with this release, and deploy the edit while it is running; `topology plan` \
+               prints how to discard the records instead")),
         Err(why) => Err(Failure::environment(format!("cannot read the internal topics of `{name}`: {why}"))
             .help("check that this principal has Read on them, and run the command again")),
     }

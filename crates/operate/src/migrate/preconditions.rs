@@ -2,6 +2,7 @@
 //!
 //! The old flow cannot run on migrated state, so every other reason to refuse the new flow must be found first.
 
+use codec::internal::migration::remedy;
 use provision::Plan;
 use provision::plan::Notice;
 use topology::Topology;
@@ -72,6 +73,20 @@ pub fn require_no_rebuild(plan: &Plan, service: &Service) -> Result<(), Failure>
         _ => false,
     });
     let Some(notice) = refusal else { return Ok(()) };
-    Err(Failure::findings(format!("no migration covers the edit of `{}`; nothing was changed", service.name))
-        .help(notice.to_string()))
+    if let Notice::RebuildRequired { processor, stage, reason } = notice {
+        return Err(cannot_migrate(processor, stage, reason));
+    }
+    Err(Failure::findings(format!("cannot migrate `{}`; nothing was changed", service.name)).help(notice.to_string()))
+}
+
+/// Fails if a processor has an edit that `--force` does not override either, because no store is the cause.
+pub fn require_no_conflict(plan: &Plan, service: &Service) -> Result<(), Failure> {
+    let mut plan = plan.clone();
+    plan.notices.retain(|notice| matches!(notice, Notice::ResultsStranded { .. } | Notice::RecordsRepeated { .. }));
+    require_no_rebuild(&plan, service)
+}
+
+/// The refusal of an edit that no migration covers.
+pub(crate) fn cannot_migrate(processor: &str, stage: &str, reason: &str) -> Failure {
+    Failure::findings(format!("cannot migrate stage `{stage}` of `{processor}`: {reason}")).help(remedy(processor))
 }

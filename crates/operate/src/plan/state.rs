@@ -1,11 +1,12 @@
 //! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
 mod identity;
+mod marks;
 mod pending;
 mod recorded;
+mod returning;
 
 use codec::flow_record::CHANGELOG_SUFFIX;
-use codec::internal::migration;
 use codec::state_schema::WRITER_KEY;
 use codegen::services::{Store, stores};
 use provision::internal::store_changed;
@@ -16,19 +17,30 @@ use topology::Topology;
 use topology::compatibility::{allows_state_change, allows_stranded_results};
 use topology::ir::Service;
 
+pub use self::marks::RefusalMarks;
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
+use crate::migrate::cannot_migrate;
 use crate::plan::PlanRequest;
 
-/// A notice for each stage whose state is converted or must be rebuilt.
-pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, connection: &Connection) -> Vec<Notice> {
+/// A notice for each stage whose state is converted or must be rebuilt, and the marks that `apply` must commit.
+pub(super) async fn outdated(
+    request: &PlanRequest<'_>,
+    observed: &Observed,
+    connection: &Connection,
+) -> (Vec<Notice>, RefusalMarks) {
     let PlanRequest { topology, environment, .. } = *request;
     let stores = stores(topology);
     let (latest, denied) =
         sample::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
     let identities = identity::declared(topology, environment, &stores);
     let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
+    let (conflicts, marks) =
+        Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await;
     for store in &stores {
+        if returning::is_discarded(&conflicts, store.service.name.as_str(), store.stage.name.as_str()) {
+            continue;
+        }
         let own = identities.get(store.changelog.as_str());
         let compared = own.zip(recorded.get(store.changelog.as_str()));
         let edit = compared.and_then(|(own, records)| identity::check(store, own, records));
@@ -79,18 +91,19 @@ pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, con
                 .then_some(Notice::RetractionsMissing { processor, stage })
         }));
     }
-    let conflicts =
-        Box::pin(pending::conflicts(request, observed, denied.is_none().then_some(&latest), connection)).await;
     notices.extend(conflicts.into_iter().chain(denied));
-    notices
+    (notices, marks)
 }
 
 /// Fails if a processor would lose results or process records twice, unless the manifest allows that. `apply` checks this too: ACLs
 /// can hide the evidence from the service, so it must not get its new topics and ACLs unnoticed.
 pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure> {
-    let is_allowed = |processor: &str| {
+    refuse_unless(plan, |processor| {
         topology.services.iter().any(|own| own.name.as_str() == processor && allows_stranded_results(topology, own))
-    };
+    })
+}
+
+fn refuse_unless(plan: &Plan, is_allowed: impl Fn(&str) -> bool) -> Result<(), Failure> {
     let refused = plan.notices.iter().filter_map(conflict).filter(|conflict| !is_allowed(conflict.processor));
     let (reasons, remedies): (Vec<String>, Vec<&str>) = refused
         .map(|FlowConflict { processor, consequence, reason, remedy }| {
@@ -103,12 +116,9 @@ pub fn refuse_conflicts(topology: &Topology, plan: &Plan) -> Result<(), Failure>
     Err(Failure::findings(reasons.join("; ")).help(conflict_help(plan, &remedies.join(". Also "))))
 }
 
-/// Like [`refuse_conflicts`], for the processors other than these.
-pub fn refuse_other_conflicts(topology: &Topology, plan: &Plan, except: &[&Service]) -> Result<(), Failure> {
-    let mut plan = plan.clone();
-    let is_other = |found: FlowConflict<'_>| except.iter().all(|service| service.name.as_str() != found.processor);
-    plan.notices.retain(|notice| conflict(notice).is_some_and(is_other));
-    refuse_conflicts(topology, &plan)
+/// Like [`refuse_conflicts`], for the processors other than these. It ignores `allow`, because only `apply` marks offsets.
+pub fn refuse_other_conflicts(plan: &Plan, except: &[&Service]) -> Result<(), Failure> {
+    refuse_unless(plan, |processor| except.iter().any(|service| service.name.as_str() == processor))
 }
 
 /// Fails if a path needs a migration, unless the manifest allows its conflicts. Its topics and ACLs would let it start early.
@@ -135,12 +145,6 @@ pub(super) fn refuse_incompatible_state(topology: &Topology, plan: &Plan) -> Res
         }
     }
     Ok(())
-}
-
-/// The refusal of an edit that no migration covers.
-pub(crate) fn cannot_migrate(processor: &str, stage: &str, reason: &str) -> Failure {
-    Failure::findings(format!("cannot migrate stage `{stage}` of `{processor}`: {reason}"))
-        .help(migration::remedy(processor))
 }
 
 fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), Failure> {

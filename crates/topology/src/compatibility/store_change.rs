@@ -32,7 +32,7 @@ impl StoreChange {
         let migration = verdict(own, recorded).ok()?;
         let derived: Vec<String> = migration.iter().flat_map(Migration::effects).collect();
         if migration.as_ref().is_some_and(|migration| migration.is_derived() || migration.is_emptied) {
-            return migration.map(Self::discarding);
+            return migration.map(Self::of);
         }
         let mut fields = field_changes(own, recorded);
         let needs_savepoint = migration.is_some() || breaks_partial_aggregates(own, recorded, &fields);
@@ -59,8 +59,8 @@ impl StoreChange {
         Some(Self { verbs, migration, needs_savepoint })
     }
 
-    /// The change of a store that is derived or emptied, so that no edit upstream of it matters.
-    pub fn discarding(migration: Migration) -> Self {
+    /// The change of a migration, without the edits upstream of its store.
+    pub fn of(migration: Migration) -> Self {
         let verbs =
             Self::lines(&migration.fields, migration.longer_grace).into_iter().chain(migration.effects()).collect();
         Self { verbs, migration: Some(migration), needs_savepoint: true }
@@ -106,8 +106,7 @@ impl StoreChange {
         let finding = if self.needs_savepoint {
             let need = if self.needs_migration() { "migration" } else { "savepoint" };
             Diagnostic::warning(STATE_CHANGED, format!("{subject} needs a {need}")).help(format!(
-                "run `topology apply` and `topology migrate {service}` before the new version starts; on a local \
-                 cluster, `topology up` does both"
+                "run `topology migrate {service}` before the new version starts; on a local cluster, `topology up` does that"
             ))
         } else {
             Diagnostic::advice(STATE_CHANGED, format!("{subject} continues with its existing state")).help(format!(

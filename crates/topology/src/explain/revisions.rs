@@ -19,10 +19,9 @@ pub(super) const RULES: &[Rule] = &[
         severity: Severity::Error,
         summary: "A stateful stage whose schema, key type, functions, windows, partition count or retracted \
                   expressions differ from an earlier revision, or a removed stage whose results a sink still needs.",
-        why: "The existing state was written by the earlier flow. An edit that would make results wrong is an error, \
-              and the service refuses to start until `topology replay` has rebuilt the state. That includes removing, \
-              bypassing or renaming a stage that buffers results, or whose rows are written to a compacted topic. \
-              `allow` can suppress this error. An edit that `topology migrate` covers is a warning, and one that \
+        why: "The existing state was written by the earlier flow. An edit that no migration covers is an error, \
+              and the service refuses to start until `topology migrate --force` has emptied the store, or \
+              `topology replay` has rebuilt it. An edit that `topology migrate` covers is a warning, and one that \
               applies only to later records is a warning or advice. Both list a verb for each stored field. A compatible \
               change of a stored schema needs no rebuild.",
         example: "",

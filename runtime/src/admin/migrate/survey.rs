@@ -5,13 +5,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology_codec::internal::migration::{
-    Force, MigrateRequest, Migration, remedy, shared_retractions, verdict_of_record,
+    Force, MigrateRequest, Migration, Returning, remedy, shared_retractions, verdict_of_record,
 };
 use topology_codec::state_identity::{IncompatibleEdit, KEY, StateIdentity};
 
+use super::missed_records::MissedRecords;
 use super::partition::{DeclaredStore, PartitionMigration, windows};
 use crate::admin::driver::{Driver, Phase, blocking, error};
 use crate::admin::reader::MergingReader;
+use crate::admin::replay::is_readable;
 use crate::engine::RawRecord;
 use crate::processor::Processor;
 use crate::service::ServiceError;
@@ -27,28 +29,51 @@ struct Found {
     has_entries: bool,
 }
 
-/// Fails if any store cannot be migrated, because neither flow could run after a migration of only the others.
+/// The partitions of a [`survey`].
 pub(super) async fn outdated(
     processor: &Processor,
     force: Force,
     driver: &Driver<MigrateRequest>,
 ) -> Result<Vec<PartitionMigration>, ServiceError> {
+    Ok(survey(processor, force, driver).await?.0)
+}
+
+/// Fails if any store cannot be migrated, because neither flow could run after a migration of only the others.
+pub(super) async fn survey(
+    processor: &Processor,
+    force: Force,
+    driver: &Driver<MigrateRequest>,
+) -> Result<(Vec<PartitionMigration>, MissedRecords), ServiceError> {
     let stores: Vec<DeclaredStore> = processor.streams.identities.iter().map(|it| declared(processor, it)).collect();
     let changelogs: Vec<&'static str> = stores.iter().map(|store| store.changelog).collect();
     let all = read(&changelogs, driver).await?;
+    let missed = Box::pin(MissedRecords::find(processor, &stores, force, driver)).await?;
     let refuse = |edit: IncompatibleEdit| error(edit, &remedy(processor.application.info.name));
+    let mut unusable = missed.unusable(processor, &stores);
     let mut outdated = Vec::new();
     for store in &stores {
-        outdated.extend(compare(store, &all, force).map_err(refuse)?);
+        if force == Force::No && matches!(missed.returning.get(store.changelog), Some((Returning::Refused, _))) {
+            return Err(refuse(Returning::refusal(&store.identity, store.changelog)));
+        }
+        if unusable.contains(store.changelog) {
+            continue;
+        }
+        let found = compare(store, &all, force).map_err(refuse)?;
+        let is_replaced = found.iter().any(|one| one.migration.rewrites_values() || one.migration.is_derived());
+        if force != Force::No && !is_replaced && !Box::pin(is_readable(processor, store.changelog, driver)).await? {
+            unusable.insert(store.changelog);
+        }
+        outdated.extend(found);
     }
     require_identities(&outdated, &all)?;
     let emptied = outdated.iter().filter(|one| one.migration.is_emptied);
     let emptied: Vec<_> = emptied.map(|one| (one.store.changelog, one.partition)).collect();
-    let discarded = with_shared_retractions(emptied.iter().map(|(changelog, _)| *changelog).collect(), &stores);
+    let discarded = emptied.iter().map(|(changelog, _)| *changelog).chain(unusable.iter().copied());
+    let discarded = with_shared_retractions(discarded.collect(), &stores);
     for store in stores.iter().filter(|store| discarded.contains(store.changelog)) {
         let mut partitions = driver.partitions(&[store.changelog])?;
         // The old identity of an idle partition must not empty those that this flow has written.
-        if shared_retractions(&store.identity).next().is_none() {
+        if !unusable.contains(store.changelog) && shared_retractions(&store.identity).next().is_none() {
             partitions
                 .retain(|it| emptied.contains(it) || recorded(&all, *it).is_none_or(|recorded| recorded.is_empty));
         }
@@ -58,7 +83,32 @@ pub(super) async fn outdated(
     let mut unused = driver.partitions(&changelogs)?;
     unused.retain(|partition| recorded(&all, *partition).is_none() && !discarded.contains(partition.0));
     windows::add_unused(&mut outdated, &unused);
-    Ok(outdated)
+    report_missed(&missed, &stores, &all, &mut outdated);
+    Ok((outdated, missed))
+}
+
+/// Reports the tables that catch up and the discarded records, and adds a store if only the offsets need a migration.
+fn report_missed(
+    missed: &MissedRecords,
+    stores: &[DeclaredStore],
+    all: &Survey,
+    outdated: &mut Vec<PartitionMigration>,
+) {
+    for store in stores {
+        let is_kept = matches!(missed.returning.get(store.changelog), Some((Returning::Kept, _)));
+        let is_listed = outdated.iter().any(|one| one.store.changelog == store.changelog);
+        if (is_kept && !is_listed) || (outdated.is_empty() && !missed.in_flight.is_empty()) {
+            let recorded = recorded(all, (store.changelog, 0)).unwrap_or_else(|| store.identity.clone());
+            outdated.push(PartitionMigration::new(store.clone(), 0, recorded, Migration::keeping(&store.identity)));
+        }
+        for one in outdated.iter_mut().filter(|one| is_kept && one.store.changelog == store.changelog) {
+            one.migration.discarded.push(Returning::missed_deletions(&store.identity));
+        }
+    }
+    let first = outdated.first().map(|one| one.store.changelog);
+    for one in outdated.iter_mut().filter(|one| Some(one.store.changelog) == first) {
+        one.migration.discarded.extend(missed.lines());
+    }
 }
 
 fn recorded(all: &Survey, partition: (&'static str, i32)) -> Option<StateIdentity> {

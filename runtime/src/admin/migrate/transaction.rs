@@ -6,6 +6,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
+use super::missed_records::MissedRecords;
 use super::not_migrated;
 use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
 use crate::admin::group_lock::GroupLock;
@@ -15,6 +16,7 @@ use crate::client::config;
 use crate::client::producer::TransactionWriter;
 use crate::engine::RawRecord;
 use crate::engine::watermark::Framing;
+use crate::librdkafka::OffsetCommit;
 use crate::processor::Processor;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
@@ -93,8 +95,8 @@ impl<'d> LockedGroup<'d> {
                     "partition {} of `{topic}` has records in flight, which the new flow may misread",
                     raw.partition
                 ),
-                "start the previous version and run `topology migrate`, which drains them; or pause the producers until \
-                 that version has no lag. Nothing was changed",
+                "start the previous version and run `topology migrate`, which drains them; or discard them with `--force`. \
+                 Nothing was changed",
             ))),
         };
         self.driver.read(&mut unread, Phase::Comparing, check).await
@@ -104,16 +106,17 @@ impl<'d> LockedGroup<'d> {
     pub(super) fn commit(
         self,
         timeout: Duration,
+        missed: &MissedRecords,
         write: impl FnOnce(&StateWriter) -> Result<(), ServiceError>,
     ) -> Result<(), ServiceError> {
-        let (offset, metadata) = self.any_offset()?;
+        let offsets = self.offsets(missed)?;
         let (writer, transaction) = self.connect(timeout)?;
         block_in_place(|| {
             transaction.open().map_err(not_migrated)?;
             let written = write(&writer).and_then(|()| transaction.flush().map_err(not_migrated));
             written.and_then(|()| self.driver.check_interrupt()).inspect_err(|_| drop(transaction.abort()))?;
-            // One offset is committed unchanged, so that brokers reject the transaction if the lock was lost.
-            let Err(cause) = transaction.commit(&[offset], &metadata, &self.lock.metadata) else { return Ok(()) };
+            // Even unchanged offsets are committed, so that brokers reject the transaction if the lock was lost.
+            let Err(cause) = transaction.commit_each(&offsets, &self.lock.metadata) else { return Ok(()) };
             if transaction.abort().is_ok() {
                 return Err(not_migrated(cause));
             }
@@ -124,8 +127,8 @@ impl<'d> LockedGroup<'d> {
         })
     }
 
-    /// One committed offset, with its complete metadata.
-    fn any_offset(&self) -> Result<((&'static str, i32, i64), String), ServiceError> {
+    /// The offsets after the migration, with their complete metadata.
+    fn offsets(&self, missed: &MissedRecords) -> Result<Vec<OffsetCommit<'static>>, ServiceError> {
         let partitions = self.driver.partitions(&self.layout.inputs)?;
         let mut list = TopicPartitionList::new();
         for (topic, partition) in &partitions {
@@ -133,11 +136,12 @@ impl<'d> LockedGroup<'d> {
         }
         let committed =
             blocking(|| QuietContext::consumer(&self.driver.config)?.committed_offsets(list, REQUEST_TIMEOUT))?;
-        let found = partitions.into_iter().find_map(|(topic, partition)| {
+        let found = partitions.into_iter().filter_map(|(topic, partition)| {
             let element = committed.find_partition(topic, partition)?;
-            let Offset::Offset(offset) = element.offset() else { return None };
-            Some(((topic, partition, offset), element.metadata().to_owned()))
+            let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+            missed.offset((topic, partition), offset, element.metadata())
         });
+        let found = Some(found.collect::<Vec<_>>()).filter(|found| !found.is_empty());
         let help = "run the previous version until it has committed an offset; nothing was changed";
         found.ok_or_else(|| error(format!("group `{}` has no committed offsets", self.driver.group), help))
     }

@@ -3,7 +3,9 @@
 //! As in the restore of a task, the last identity and all schemas also apply to the values before them.
 
 use std::collections::BTreeMap;
+use std::env::temp_dir;
 use std::io;
+use std::path::Path;
 
 use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
@@ -14,9 +16,10 @@ use crate::admin::driver::{Driver, Phase, blocking, error};
 use crate::admin::migrate::PartitionMigration;
 use crate::admin::reader::MergingReader;
 use crate::engine::RawRecord;
+use crate::processor::Processor;
 use crate::service::ServiceError;
-use crate::streams::derivable::DerivableBranch;
 use crate::streams::erased::{AnyState, StateType};
+use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::checkpoint::Sealed;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::elements::ElementStore;
@@ -44,19 +47,43 @@ struct Description {
     schemas: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
-/// Restores all partitions of the store that a branch reads, with the rows that `migrations` leave in them.
+/// Whether this build can restore every value of a changelog.
+pub(in crate::admin) async fn is_readable(
+    processor: &Processor,
+    changelog: &'static str,
+    driver: &Driver<MigrateRequest>,
+) -> Result<bool, ServiceError> {
+    let Some(store) = processor.streams.state_types.iter().find(|store| store.0 == changelog) else { return Ok(true) };
+    for rows in restore(*store, &[], &scratch_directory(driver), driver).await?.into_values() {
+        match block_in_place(|| rows.each(|_, _| Ok(()))) {
+            Err(ServiceError::Record { .. }) => return Ok(false),
+            other => other?,
+        }
+    }
+    Ok(true)
+}
+
+pub(super) fn scratch_directory(driver: &Driver<MigrateRequest>) -> StateDirectory {
+    let settings = driver.service.settings();
+    StateDirectory::new(
+        settings.state_dir().map_or_else(temp_dir, Path::to_owned),
+        Budget::new(settings.state_memory()),
+    )
+}
+
+/// Restores all partitions of a store, with the rows that `migrations` leave in them.
 pub(super) async fn restore(
-    branch: &DerivableBranch,
+    (changelog, state_type): (&'static str, StateType),
     migrations: &[PartitionMigration],
     directory: &StateDirectory,
     driver: &Driver<MigrateRequest>,
 ) -> Result<BTreeMap<i32, BaseRows>, ServiceError> {
-    let rewritten =
-        migrations.iter().filter(|one| one.store.changelog == branch.base && one.migration.rewrites_values());
+    let rewritten = migrations.iter().filter(|one| one.store.changelog == changelog && one.migration.rewrites_values());
     let rewritten: BTreeMap<i32, &PartitionMigration> = rewritten.map(|one| (one.partition, one)).collect();
-    let mut unchanged = driver.partitions(&[branch.base])?;
-    let empty =
-        |&(_, partition): &(&str, i32)| (partition, BaseRows::new(branch, partition, directory, unchanged.len()));
+    let mut unchanged = driver.partitions(&[changelog])?;
+    let empty = |&(_, partition): &(&str, i32)| {
+        (partition, BaseRows::new((changelog, state_type), partition, directory, unchanged.len()))
+    };
     let mut all: BTreeMap<i32, BaseRows> = unchanged.iter().map(empty).collect();
     unchanged.retain(|(_, partition)| !rewritten.contains_key(partition));
     let observe = |raw: &RawRecord<'_>| {
@@ -118,11 +145,16 @@ impl Description {
 
 impl BaseRows {
     /// One of `count` partitions that share the memory budget of `directory`.
-    pub(super) fn new(branch: &DerivableBranch, partition: i32, directory: &StateDirectory, count: usize) -> Self {
+    pub(super) fn new(
+        (changelog, state_type): (&'static str, StateType),
+        partition: i32,
+        directory: &StateDirectory,
+        count: usize,
+    ) -> Self {
         Self {
-            changelog: branch.base,
+            changelog,
             partition,
-            state_type: branch.state_type,
+            state_type,
             directory: directory.clone(),
             description: Description::default(),
             has_elements: false,

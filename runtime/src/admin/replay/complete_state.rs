@@ -1,18 +1,14 @@
 //! Checks that no changelog has lost rows, because results that were derived from the rest would replace correct ones.
 
-use std::env::temp_dir;
-use std::path::Path;
-
 use topology_codec::internal::migration::MigrateRequest;
 
+use super::base_rows::scratch_directory;
 use super::derive::not_derivable;
 use crate::admin::driver::{Driver, Phase, blocking};
 use crate::admin::reader::MergingReader;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{CheckpointRecord, Layout, Recovery, Rewrite};
-use crate::streams::state::disk::budget::Budget;
-use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::store::RESERVED_PREFIX;
@@ -43,9 +39,7 @@ pub(super) async fn require(
 }
 
 async fn count_keys(partition: (&'static str, i32), driver: &Driver<MigrateRequest>) -> Result<i64, ServiceError> {
-    let settings = driver.service.settings();
-    let path = settings.state_dir().map_or_else(temp_dir, Path::to_owned);
-    let directory = StateDirectory::new(path, Budget::new(settings.state_memory()));
+    let directory = scratch_directory(driver);
     let keys = ScratchStore::open(&directory, &format!("{}-{}.count", partition.0, partition.1));
     let keys = keys.map_err(ServiceError::Disk)?;
     let mut reader = blocking(|| MergingReader::open_unread(&driver.config, &[partition], &[]))?;

@@ -183,7 +183,10 @@ impl<'d> Recomputation<'d, MigrateRequest> {
         let directory = StateDirectory::new(path, Budget::new(memory));
         let mut rows = RowCounter::new(driver, MigrationStatus::Derived);
         for branch in branches {
-            for base in base_rows::restore(branch, partitions, &directory, driver).await?.into_values() {
+            for base in base_rows::restore((branch.base, branch.state_type), partitions, &directory, driver)
+                .await?
+                .into_values()
+            {
                 block_in_place(|| this.forward(branch, base, || rows.add()))?;
                 this.flush(branch).await?;
             }

@@ -75,7 +75,11 @@ impl FieldBackfill {
                 catalog.reorder(&order);
                 catalog.mark_complete();
                 for branch in self.branches.iter().filter(|branch| branch.base == *changelog) {
-                    bases.push((partition, branch, BaseRows::new(branch, partition.1, &directory, count)));
+                    bases.push((
+                        partition,
+                        branch,
+                        BaseRows::new((branch.base, branch.state_type), partition.1, &directory, count),
+                    ));
                 }
             }
         }

@@ -57,7 +57,16 @@ impl TransactionWriter {
         let with_metadata =
             |&(topic, partition, offset)| OffsetCommit { topic, partition, offset, metadata: metadata.to_owned() };
         let offsets: Vec<_> = offsets.iter().map(with_metadata).collect();
-        self.unless_torn(with_retries(|| self.writer().send_offsets(&offsets, group, CALL_TIMEOUT)))?;
+        self.commit_each(&offsets, group)
+    }
+
+    /// Like [`commit`](Self::commit), but each offset has its own metadata.
+    pub(crate) fn commit_each(
+        &self,
+        offsets: &[OffsetCommit<'_>],
+        group: &GroupMetadata,
+    ) -> Result<(), TransactionError> {
+        self.unless_torn(with_retries(|| self.writer().send_offsets(offsets, group, CALL_TIMEOUT)))?;
         with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 

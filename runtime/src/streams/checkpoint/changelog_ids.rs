@@ -3,7 +3,7 @@
 //! An empty changelog either belongs to a new stage or was recreated. Only its earlier topic id, recorded outside the
 //! changelog, distinguishes the two cases.
 
-use topology_codec::offset_metadata::parts::OffsetMetadata;
+use topology_codec::internal::offset_metadata::OffsetMetadata;
 use topology_codec::offset_metadata::{MAX_CHANGELOG_IDS, PendingResults, RetiredChangelogs, changelog_id, hash};
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
@@ -65,7 +65,7 @@ impl ChangelogIds {
         self.entry(changelog).is_some_and(|id| RetiredChangelogs::of(metadata).contains(id))
     }
 
-    fn entry(&self, changelog: &str) -> Option<u64> {
+    pub(super) fn entry(&self, changelog: &str) -> Option<u64> {
         let name = u64::from(hash(changelog.as_bytes()));
         self.0.iter().copied().find(|entry| entry >> 32 == name)
     }

@@ -3,10 +3,12 @@
 //! The offset metadata usually decides this without a scan. But offsets expire, and tools and earlier releases
 //! overwrite their metadata, so the checkpoints in the changelogs are the fallback. All methods block.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rdkafka::error::KafkaResult;
+use topology_codec::internal::migration::Returning;
 use topology_codec::offset_metadata::RetiredChangelogs;
+use topology_codec::state_identity::StateIdentity;
 
 use super::changelog_ids::ChangelogIds;
 use super::format::{InputOffset, OffsetCheckpoint, differ};
@@ -36,6 +38,21 @@ impl Recovery {
             return Ok(Some(conflict.to_string()));
         }
         self.refusal(&self.changelog_ids()?, &self.probe.committed(&self.layout.inputs)?)
+    }
+
+    /// Those of the `stores` whose changelogs are retired, each with its id in the offset metadata.
+    pub(crate) fn returning<'i>(
+        &self,
+        stores: impl Iterator<Item = (&'static str, &'i StateIdentity)>,
+    ) -> KafkaResult<BTreeMap<&'static str, (Returning, u64)>> {
+        let ids = self.changelog_ids()?;
+        let offsets = self.probe.committed(&self.layout.inputs)?.into_iter().filter(|own| own.offset.is_some());
+        let offsets: Vec<_> = offsets.map(|own| (own.topic, own.metadata)).collect();
+        let returning = stores.filter_map(|(changelog, own)| {
+            let id = ids.entry(changelog)?;
+            Some((changelog, (Returning::of(own, id, &offsets)?, id)))
+        });
+        Ok(returning.collect())
     }
 
     fn refusal(&self, ids: &ChangelogIds, offsets: &[GroupOffset]) -> KafkaResult<Option<String>> {

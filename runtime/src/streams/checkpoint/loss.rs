@@ -59,8 +59,8 @@ impl Repair {
         ServiceError::Record {
             record: format!("{reason}: continuing with that state would give wrong results"),
             help: format!(
-                "`topology replay {service}` rebuilds the state from the source topics. If a removed stage has returned, another \
-                 name starts it with empty state"
+                "`topology replay {service}` rebuilds the state from the source topics. If a removed stage has returned, run \
+                 `topology migrate {service}`, or give it another name, to start it with empty state"
             ),
         }
     }

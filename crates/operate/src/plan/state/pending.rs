@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, History, Refusal, TopicGraph};
 use codec::internal::dropped::DroppedStages;
 use codec::internal::migration::Migration;
-use codec::offset_metadata::{PendingResults, RetiredChangelogs, changelog_id};
+use codec::offset_metadata::PendingResults;
 use provision::internal::store_changed;
 use provision::plan::Notice;
 use provision::{Connection, Observed};
@@ -18,6 +18,7 @@ use topology::compatibility::allows_stranded_results;
 use topology::compatibility::internal::StoreChange;
 use topology::ir::{self, Service};
 
+use super::marks::RefusalMarks;
 use crate::flow_records::{self, LastFlows};
 use crate::plan::PlanRequest;
 use crate::plan::sample::Sample;
@@ -27,13 +28,13 @@ type Offsets = BTreeSet<(String, String)>;
 
 /// A notice for each processor that would lose results, process records twice, or use an outdated changelog. If this
 /// principal cannot read the offsets, the check is left to the service. `latest` samples the declared changelogs,
-/// unless that was denied.
+/// unless that was denied. The marks are for the conflicts that a service cannot see.
 pub(super) async fn conflicts(
     request: &PlanRequest<'_>,
     observed: &Observed,
     latest: Option<&Sample>,
     connection: &Connection,
-) -> Vec<Notice> {
+) -> (Vec<Notice>, RefusalMarks) {
     let (topology, cluster) = (request.topology, crate::context::cluster(connection));
     let mut flows = topology.flow_records();
     let declared: BTreeSet<&str> = flows.values().flat_map(|flow| &flow.changelogs).map(String::as_str).collect();
@@ -52,13 +53,13 @@ pub(super) async fn conflicts(
     // Avoid a needless offset fetch, because the first one makes a cluster create its offsets topic.
     let is_unused = latest.is_none_or(Sample::is_empty) && records.is_empty() && unread.is_empty();
     if groups.is_empty() || (is_unused && others.is_empty()) {
-        return Vec::new();
+        return (Vec::new(), RefusalMarks::default());
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
     let declared = flows.values().map(|flow| (flow.group.clone(), flow.clone())).collect();
     let mut history = History { offsets: Vec::new(), declared, records, now };
-    let mut notices = Vec::new();
+    let (mut notices, mut marks) = (Vec::new(), RefusalMarks::default());
     // On a cluster of `up`, services have full access.
     let has_derived_acls = topology.access.is_some() && matches!(request.environment.cluster, ir::Cluster::External(_));
     for (service, processor) in topology.processors() {
@@ -68,9 +69,10 @@ pub(super) async fn conflicts(
         // The other checks see the cluster as it is once a migration has dropped the removed stages.
         let mut dropped = DroppedStages::default();
         let without = |(topic, metadata): (String, String)| (topic, dropped.take_from_metadata(&own, &metadata));
-        let offsets: Vec<(String, String)> = offsets.into_iter().map(without).collect();
+        let mut offsets: Vec<(String, String)> = offsets.into_iter().map(without).collect();
         notices.extend(dropped_notices(&dropped, (service, processor)));
-        let stranded = offsets.iter().find_map(|(topic, metadata)| refusal(&own, (topic, metadata), observed));
+        notices.extend(super::returning::reinstate(request, service, observed, &mut offsets));
+        let stranded = offsets.iter().find_map(|(topic, metadata)| own.stranded(topic, metadata));
         let is_stranded = stranded.is_some();
         notices.extend(stranded.map(|reason| Notice::ResultsStranded {
             remedy: own.remedy(),
@@ -106,18 +108,28 @@ pub(super) async fn conflicts(
             _ => !is_stranded || conflict.kind() != Refusal::Loss,
         });
         notices.extend(conflicts.iter().map(|conflict| notice(&flow, conflict)));
-        if !unread.is_empty() && (has_derived_acls || !allows_stranded_results(topology, service)) {
-            if may_replace {
-                notices.extend(unchecked_paths((topology, &flow), &history, &unread, (&committed, &cluster)));
-            }
-            notices.extend(unchecked_takeover((topology, &flow), &history, &unread, &cluster));
+        let mut hidden = if has_derived_acls { flow.marks(&conflicts, &history) } else { Vec::new() };
+        let is_checked = || has_derived_acls || !allows_stranded_results(topology, service);
+        if may_replace && !unread.is_empty() && is_checked() {
+            let paths = unchecked_paths((topology, &flow), &history, &unread, (&committed, &cluster));
+            hidden.extend(paths.iter().filter(|_| has_derived_acls).map(|(input, _)| (input.clone(), Refusal::Repeat)));
+            notices.extend(paths.into_iter().map(|(_, notice)| notice));
         }
+        if !unread.is_empty()
+            && is_checked()
+            && let Some(notice) = unchecked_takeover((topology, &flow), &history, &unread, &cluster)
+        {
+            hidden.extend(flow.sources.iter().filter(|_| has_derived_acls).map(|input| (input.clone(), Refusal::Loss)));
+            notices.push(notice);
+        }
+        let hidden = hidden.into_iter().map(|(topic, refusal)| (topology.topic_on_cluster(&topic), refusal));
+        marks.add((&flow.service, &processor.reading.group), hidden, &history);
     }
     // A denied sample has its own notice, and the changelogs of other applications need none.
     let own = format!("{}{}-", topology.prefix(), topology.name.value);
     unread.retain(|topic| latest.is_some() && topic.starts_with(&own));
     notices.extend((!unread.is_empty()).then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(unread) }));
-    notices
+    (notices, marks)
 }
 
 /// Refuses each input that starts a path to a store that is in use, if none of its changelogs could be read. Derived ACLs
@@ -127,7 +139,7 @@ fn unchecked_paths(
     history: &History,
     unread: &BTreeSet<String>,
     (committed, cluster): (&BTreeMap<String, Offsets>, &Cluster),
-) -> Vec<Notice> {
+) -> Vec<(String, Notice)> {
     let upstream = TopicGraph::upstream(&flow.links);
     // A repeat needs records on both paths.
     let may_repeat = |input: &str, source: &str| {
@@ -148,7 +160,7 @@ fn unchecked_paths(
             }
         }
     }
-    paths.into_values().collect()
+    paths.into_iter().collect()
 }
 
 /// Refuses a new sink that has records, if a changelog that could not be read may hold back results for it.
@@ -237,17 +249,6 @@ fn current(offsets: &Offsets, own: &PendingResults, (topology, service): (&Topol
         renamed.is_some_and(|renamed| offsets.iter().any(|(topic, _)| topic == renamed.name.as_str()))
     };
     offsets.iter().filter(|(topic, _)| own.inputs.contains(topic) && !is_superseded(topic)).cloned().collect()
-}
-
-/// Why a flow cannot continue from one offset.
-fn refusal(own: &PendingResults, (topic, metadata): (&str, &str), observed: &Observed) -> Option<String> {
-    let retired = RetiredChangelogs::of(metadata);
-    own.stranded(topic, metadata).or_else(|| {
-        own.outputs.iter().find_map(|name| {
-            let id = u128::from_str_radix(observed.topics.get(name.as_str())?.id.as_deref()?, 16).ok()?;
-            retired.contains(changelog_id(name, id.to_be_bytes())).then(|| RetiredChangelogs::reason(name))
-        })
-    })
 }
 
 fn notice(flow: &FlowRecord, conflict: &Conflict) -> Notice {
