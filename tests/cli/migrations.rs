@@ -105,7 +105,7 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     assert!(!run(&["plan"]).expect_code(0).stdout.contains("Stage `"));
 
     let edits = edits();
-    assert_eq!(edits.len(), 12);
+    assert_eq!(edits.len(), 13);
     for Edit { before, after, output, .. } in &edits {
         declare(project.path(), &MANIFEST.replace(before, after));
         assert_contains(&words(&run(&["plan"]).expect_code(0).stdout), &[&words(output)]);
@@ -120,6 +120,9 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     assert_contains(&run(&["migrate", "sumary"]).expect_code(2).stderr, &["did you mean `summary`?"]);
     assert_contains(&run(&["migrate"]).expect_code(2).stderr, &["totals-value", "review the plan above"]);
     assert_contains(&run(&["apply", "--yes"]).expect_code(0).stdout, &[&edits[0].output]);
-    declare(project.path(), &added.replace("tumbling: 1h", "tumbling: 2h"));
-    assert_contains(&run(&["migrate"]).expect_code(1).stderr, &["no migration covers", "its window has changed"]);
+    declare(project.path(), &added.replace("tumbling: 1h", "session: 1h"));
+    assert_contains(
+        &run(&["migrate"]).expect_code(1).stderr,
+        &["cannot migrate stage `hours`", "its window has changed"],
+    );
 }

@@ -216,7 +216,11 @@ fn a_changed_schema_filter_or_window_offset_of_an_aggregation_is_reported() {
     let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
     assert!(findings.contains("stage `latest` of `report` cannot read its existing state"), "{findings}");
     for (stage, is_changed) in [("large", true), ("days", true), ("totals", false)] {
-        assert_eq!(findings.contains(&format!("stage `{stage}` of `report` has")), is_changed, "{stage}: {findings}");
+        assert_eq!(
+            findings.contains(&format!("stage `{stage}` of `report` needs a migration")),
+            is_changed,
+            "{stage}: {findings}"
+        );
     }
 }
 
@@ -285,7 +289,7 @@ fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
         write(project.path(), file, &text.replace(old, new));
     }
     let outcome = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]);
-    let needs_rebuild = outcome.stdout.contains("has to be rebuilt");
+    let needs_rebuild = outcome.stdout.contains("cannot migrate");
     let report = outcome.expect_code(needs_rebuild.into()).json();
     let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let text = |finding: &serde_json::Value| {

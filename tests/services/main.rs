@@ -200,13 +200,14 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_path_cannot_start_at_the_end_while_only_one_path_holds_back_results,
         an_upstream_processor_cannot_switch_back_and_forth_between_copies,
         a_refusal_names_the_deletion_of_a_leftover_changelog,
+        a_migration_ends_the_wait_of_an_added_path,
         paths_and_their_rollbacks_are_migrated_under_traffic_with_derived_acls,
-        a_copy_is_bypassed_under_traffic_while_its_writer_continues,
+        a_migration_bypasses_a_copy_under_traffic_while_its_writer_continues,
         an_interrupted_path_migration_lets_one_path_run_and_is_finished_by_the_next,
         a_path_is_migrated_after_a_part_of_it_was_deployed,
         a_new_path_waits_until_the_store_has_recorded_it,
         a_sink_cannot_move_to_a_group_that_already_reads_its_source,
-        a_stored_mark_stops_a_flow_until_the_remedy,
+        apply_marks_the_conflicts_that_acls_hide,
         a_refused_edit_gets_its_topics_before_the_remedy_and_its_acls_after_it,
         a_plan_without_read_refuses_only_a_path_with_records,
     }
@@ -221,6 +222,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         derived_results_equal_a_batch_computation_on_apache_kafka,
         nothing_is_derived_from_a_failing_row_or_an_incomplete_changelog,
     }
+    evolution::derive::emptied as "migrator::emptied::" {
+        a_branch_follows_converted_rows_and_discarded_updates,
+        a_store_starts_empty_after_another_function_an_absence_or_a_forced_edit,
+    }
     evolution::edits as "evolution::" { an_edited_flow_stays_correct_or_is_refused_until_a_replay }
     evolution::migrator as "migrator::" {
         fields_are_kept_added_and_dropped_on_the_embedded_cluster,
@@ -233,6 +238,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_rollout_migrates_on_apache_kafka,
         the_old_instances_return_after_a_killed_migration,
         a_poison_record_in_a_drain_changes_nothing,
+        a_migration_retires_only_other_flows,
+        records_in_an_abandoned_topic_prevent_a_migration,
         a_denied_savepoint_stops_no_instance,
     }
     evolution::partitions as "evolution::" {
@@ -436,6 +443,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     watermarks::savepoint as "watermarks::savepoint::" {
         a_replay_under_traffic_changes_no_result(&admin::cluster()),
         a_replay_under_traffic_changes_no_result_on_apache_kafka,
+        an_admin_replay_under_traffic_changes_no_result(&admin::cluster()),
         an_abandoned_savepoint_changes_no_result(&admin::cluster()),
     }
     watermarks::standalone as "watermarks::standalone::" {

@@ -1,6 +1,8 @@
 //! Edits the stages after an aggregation and a table in `tests/fixtures/derive`, and compares the derived results with a
 //! batch computation over all records, which the source no longer has.
 
+pub(crate) mod emptied;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::process::Command;
@@ -22,7 +24,8 @@ use crate::process::Service;
 type Rows = BTreeMap<String, String>;
 
 const BASES: [&str; 2] = ["depot-depot-totals-changelog", "depot-depot-stock-changelog"];
-const EDITS: [(&str, &str); 8] = [
+const EDITS: [(&str, &str); 9] = [
+    ("aggregate: max(event)", "aggregate: min(event)"),
     ("#+ ", ""),
     ("totals, map: 'format", "large, map: 'format"),
     ("10000 % 3", "10000 % 2"),
@@ -34,15 +37,17 @@ const EDITS: [(&str, &str); 8] = [
 ];
 
 fn versions() -> [Version; 2] {
-    [("services-derive-old", &[][..]), ("services-derive-new", &EDITS[..])].map(|(name, edits)| {
-        Version(project::once(name, || {
-            let folder = project::fixture("derive", name);
-            let manifest = fs::read_to_string(folder.join("topology.yaml")).expect("the fixture has a manifest");
-            let manifest = edits.iter().fold(manifest, |text, (old, new)| text.replace(old, new));
-            fs::write(folder.join("topology.yaml"), manifest).expect("the copy is writable");
-            build(folder, &["depot"])
-        }))
-    })
+    [version("services-derive-old", &[]), version("services-derive-new", &EDITS)]
+}
+
+fn version(name: &str, edits: &[(&str, &str)]) -> Version {
+    Version(project::once(name, || {
+        let folder = project::fixture("derive", name);
+        let manifest = fs::read_to_string(folder.join("topology.yaml")).expect("the fixture has a manifest");
+        let manifest = edits.iter().fold(manifest, |text, (old, new)| text.replace(old, new));
+        fs::write(folder.join("topology.yaml"), manifest).expect("the copy is writable");
+        build(folder, &["depot", "tally"])
+    }))
 }
 
 /// All sales of each product, and the rows of the table.
@@ -50,6 +55,8 @@ fn versions() -> [Version; 2] {
 struct Input {
     sales: BTreeMap<String, Vec<i64>>,
     stock: BTreeMap<String, i64>,
+    /// How many sales of each product the field `distinct` lacks.
+    before_restart: BTreeMap<String, usize>,
 }
 
 impl Input {
@@ -77,7 +84,11 @@ impl Input {
 
     /// The rows of each sink in a version of the flow.
     fn results(&self, version: usize) -> Vec<(&'static str, Rows)> {
-        let totals = self.sales.iter().map(|(key, all)| (key, all.iter().sum::<i64>(), BTreeSet::from_iter(all).len()));
+        let first = |key: &String| self.before_restart.get(key).copied().unwrap_or_default();
+        let totals = self
+            .sales
+            .iter()
+            .map(|(key, all)| (key, all.iter().sum::<i64>(), BTreeSet::from_iter(&all[first(key)..]).len()));
         let large = totals.clone().filter(|row| version == 0 || row.1 % 3 > 0);
         let large = large.map(|(key, total, distinct)| (key.clone(), format!("{total} {distinct}"))).collect();
         let groups = grouped(totals.map(|row| (row.1 % [3, 2][version], (row.1, row.2))), |rows| {
@@ -208,7 +219,8 @@ fn edit_and_roll_back(versions: &[Version; 2], cluster: &dyn Servers) {
             });
         }
         assert!(timestamps(cluster).iter().all(|(key, time)| Some(time) >= times.get(key)), "a row went back in time");
-        assert_eq!(BASES.map(|changelog| length(cluster, changelog)), bases);
+        // Only the flow record is repeated, so that it stays near the end of its partition.
+        assert_eq!(BASES.map(|changelog| length(cluster, changelog)), bases.map(|length| length + 1));
         let plan = version.plan(cluster);
         assert!(!plan.contains("will not start") && !plan.contains("migrat"), "{plan}");
         input.process(cluster, (&mut fleets[number], number), &mut rng);

@@ -111,7 +111,7 @@ pub(crate) fn an_edited_flow_stays_correct_or_is_refused_until_a_replay() {
         let edited = Version::of("edited", "[");
         project::edit(&edited.0.join(file), before, after);
         let plan = edited.run(&["plan", "--bootstrap-servers", &cluster.servers()]).expect_code(1).stdout;
-        assert!(plan.contains(cause) && plan.contains("stage `sums` has to be rebuilt"), "{plan}");
+        assert!(plan.contains(cause) && plan.contains("cannot migrate stage `sums`"), "{plan}");
     }
 
     let state = tempfile::tempdir().expect("a temporary directory can be created");

@@ -126,15 +126,11 @@ fn an_edit_that_would_corrupt_state_is_an_error_that_names_the_stage_and_the_cau
             "orders",
             "another topic",
         ),
-        ("-> i32", "-> i64", "buckets", "`bucket` in `functions` has changed"),
-        ("bucket(event)", "event", "buckets", "cannot be compared"),
-        ("sum(event * 3)", "max(event * 3)", "minutes", "other aggregate functions"),
-        ("clicks: { key: string", "clicks: { key: long", "minutes", "its key type has changed"),
         (r#""credit""#, reused, "orders", "`limit` under its earlier name `credit`, which another field has now"),
     ] {
         let errors = after(&[(old, new)], &[Severity::Error]);
         let is_expected =
-            |error: &String| error.starts_with(&format!("stage `{stage}` of `report`")) && error.contains(cause);
+            |error: &String| error.contains(&format!("stage `{stage}` of `report`")) && error.contains(cause);
         assert!(
             if stage.is_empty() { errors.is_empty() } else { errors.iter().any(is_expected) },
             "{new}: {errors:#?}"
@@ -153,6 +149,38 @@ fn an_accepted_edit_is_reported_with_its_verbs() {
         assert!(!found.is_empty() && found.iter().all(|finding| finding.contains(verb)), "{new}: {found:#?}");
     }
     assert_eq!(after(&[("recent", "latest"), ("event > 7", "event>7")], &[Severity::Advice]), [""; 0]);
+}
+
+#[test]
+fn a_store_over_a_stream_that_can_keep_nothing_starts_empty() {
+    for (old, new, stage) in [
+        ("-> i32", "-> i64", "buckets"),
+        ("bucket(event)", "event", "buckets"),
+        ("aggregate: count_distinct(bucket(event)), into: long", "dedupe: 1m", "buckets"),
+        ("sum(event * 3)", "max(event * 3)", "minutes"),
+        ("clicks: { key: string", "clicks: { key: long", "minutes"),
+    ] {
+        let found = after(&[(old, new)], &[Severity::Error, Severity::Warning]);
+        assert!(
+            found.concat().contains(&format!("stage `{stage}` of `report` needs a migration")),
+            "{new}: {found:#?}"
+        );
+        assert!(found.iter().all(|finding| finding.contains("value: from now (starts empty)")), "{new}: {found:#?}");
+    }
+}
+
+#[test]
+fn a_store_is_kept_after_a_migration_if_only_the_records_in_flight_would_be_misread() {
+    let original = load(PENDING, &str::to_owned);
+    let edited = load(PENDING, &|text| text.replace("event + 1, into: long", "event.to_string(), into: string"));
+    for (new, old) in [(&edited, &original), (&original, &edited)] {
+        assert!(stored_refusals(new, old)[0].contains("the repartition topic of `keyed`"));
+        let found = findings(new, old, &[Severity::Error, Severity::Warning]);
+        assert!(
+            matches!(&found[..], [one] if one.contains("needs a migration") && one.contains("continues")),
+            "{found:?}"
+        );
+    }
 }
 
 #[test]
@@ -275,9 +303,11 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
         ("only", "sole", "`only` has held back", true),
         ("from: minutes, sink", "from: left, sink", "a final window (stage `minutes`) has held back", false),
         ("from: pairs, sink", "from: left, sink", "a stream-stream join (stage `pairs`) has held back", false),
-        ("event + 1, into: long", "event.to_string(), into: string", "the repartition topic of `keyed`", true),
     ] {
         let edited = load(PENDING, &|text| text.replace(old, new));
+        // A migration drops results for a sink, but not the suppressed updates for the store `counted`.
+        let is_dropped = cause.contains("has held back") && !cause.contains("unsunk");
+        assert_eq!(findings(&edited, &original, &[Severity::Error]).is_empty(), is_dropped, "{old}");
         for found in [errors_and_drops(&edited, &original), stored_refusals(&edited, &original)] {
             assert!(matches!(&found[..], [finding] if finding.contains(cause)), "{old}: {found:?}");
         }

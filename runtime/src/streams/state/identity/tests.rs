@@ -170,8 +170,5 @@ fn local_files_are_used_only_in_their_own_order() {
 fn an_unreadable_identity_stops_the_task_with_the_remedy() {
     let mut state = restored(empty::<false>(), &[(KEY.to_vec(), Some(b"\x02later".to_vec()))]);
     let error = state.verify_identities("report", &FlowSettings::default()).unwrap_err().to_string();
-    assert!(
-        error.starts_with("stage `sums` has to be rebuilt") && error.contains("`topology replay report`"),
-        "{error}"
-    );
+    assert!(error.starts_with("cannot migrate stage `sums`") && error.contains("`topology replay report`"), "{error}");
 }

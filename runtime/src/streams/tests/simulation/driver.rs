@@ -215,7 +215,7 @@ impl Simulation {
                 let text = error.to_string();
                 let is_torn =
                     text.contains("is torn") && instance::lock(&self.world.injected).contains(&Fault::Duplicate);
-                if is_torn || text.contains("has to be rebuilt") || text.contains("has to be migrated") {
+                if is_torn || text.contains("cannot migrate stage") || text.contains("has to be migrated") {
                     self.stopped = Some(text);
                     return;
                 }

@@ -45,15 +45,31 @@ fn a_branch_that_depends_on_more_than_the_current_rows_is_not_derived() {
         ("out:    { from: texts", "moved: { from: texts, key_by: event }\n      out: { from: moved"),
     ] {
         let flow = FLOW.replace(old, new);
-        assert!(edit(&flow, &flow.replace("% 10", "% 7"), Severity::Error).contains("has to be rebuilt"), "{new}");
+        assert!(edit(&flow, &flow.replace("% 10", "% 7"), Severity::Error).contains("cannot migrate"), "{new}");
     }
 }
 
 #[test]
-fn a_store_is_derived_only_from_the_unchanged_rows_that_it_was_computed_from() {
-    for (old, new) in [("from: totals", "from: clicks"), ("totals", "others"), ("sum(event)", "max(event)")] {
-        assert!(edit(&FLOW.replace(old, new), FLOW, Severity::Error).contains("has to be rebuilt"), "{new}");
+fn a_store_that_is_derived_from_other_rows_loses_its_values() {
+    for (old, new, loss) in [
+        ("from: totals", "from: clicks", "do not produce: drop"),
+        ("totals", "others", "do not produce: drop"),
+        ("sum(event)", "max(event)", "value: from now (starts empty)"),
+    ] {
+        let found = edit(&FLOW.replace(old, new), FLOW, Severity::Warning);
+        assert!(found.contains(loss) && found.contains("stage `groups`: derive"), "{new}: {found}");
     }
+}
+
+#[test]
+fn a_new_compacted_sink_gets_the_existing_rows() {
+    let old = FLOW.replace("sink: labels", "peek: event");
+    assert!(edit(&old, FLOW, Severity::Warning).contains("stage `groups`: derive"));
+    let new = format!(
+        "{FLOW}      all: {{ from: totals, map: event.to_string(), into: string }}\n      copy: {{ from: all, sink: names }}\n"
+    );
+    let found = edit(FLOW, &new, Severity::Warning);
+    assert!(found.contains("needs a savepoint") && found.contains("stage `copy`: derive"), "{found}");
 }
 
 #[test]

@@ -203,10 +203,10 @@ fn after_a_random_edit_the_results_are_right_or_the_edit_is_refused() {
             order = own.order_of(recorded).filter(|_| own.stage == "sums").unwrap_or(order);
         }
         let context = format!("seed {seed}: {before:?} to {after:?}");
-        let is_derived = findings(&new, &old, &[Severity::Warning]).concat().contains(": derive");
+        let is_migrated = findings(&new, &old, &[Severity::Warning]).concat().contains("needs a migration");
         assert_eq!(
             is_refused,
-            is_derived || !findings(&new, &old, &[Severity::Error]).is_empty(),
+            is_migrated || !findings(&new, &old, &[Severity::Error]).is_empty(),
             "lint disagrees at {context}"
         );
         assert!(!(is_harmless && is_refused), "{context}");

@@ -1,6 +1,6 @@
 //! Tests of which edits a migration covers.
 
-use codec::internal::migration::{closed_until, verdict};
+use codec::internal::migration::{Migration, closed_until, verdict};
 
 use super::*;
 
@@ -23,7 +23,7 @@ fn outcome(others: &str, old: &str, new: &str) -> String {
         Ok(Some(migration)) => {
             assert_eq!(verdict(&new, &migration.identity(&new, &old, 0).unwrap()), Ok(None));
             let verbs = migration.fields.iter().map(|field| format!("{} {:?}", field.name, field.verb));
-            verbs.collect::<Vec<_>>().join(", ")
+            verbs.chain(migration.effects()).collect::<Vec<_>>().join(", ")
         }
         Ok(None) => "no migration".to_owned(),
         Err(edit) => format!("refused: {}", edit.reason),
@@ -41,7 +41,9 @@ fn each_field_of_an_aggregation_over_a_stream_gets_a_verb() {
         ("a: sum(event)", "a: sum(event), b: min(event)", "refused: existing rows would have no value for `b`"),
         ("a: sum(event)", "a: sum(event), c: min(event)", "a Keep, c Add"),
         ("a: count_distinct(event)", "a: count_distinct(event), b: count_distinct(event / 2)", "a Keep, b Add"),
-        ("a: count_distinct(event)", "a: count_distinct(event / 2), b: count()", "refused: its definition"),
+        ("a: count_distinct(event)", "a: count_distinct(event / 2), b: count()", "a Restart, b Add"),
+        ("a: count_distinct(event), b: count()", "a: count_distinct(event / 2), b: count()", "a Restart, b Keep"),
+        ("a: sum(event)", "b: min(event)", "b Restart, a Drop"),
     ] {
         let found = outcome(STREAM, old, new);
         assert!(found.starts_with(expected), "{old} -> {new}: {found}");
@@ -49,19 +51,39 @@ fn each_field_of_an_aggregation_over_a_stream_gets_a_verb() {
 }
 
 #[test]
-fn no_field_starts_empty_if_old_rows_are_computed_again() {
+fn a_field_starts_empty_only_if_the_results_of_old_rows_are_derived() {
     let filtered = format!("{STREAM}, shown: {{ from: sums, filter: a > 1 }}, {COMPACTED}");
     let regrouped = format!(
         "{STREAM}, keys: {{ from: sums, key_by: a.to_string() }}, all: {{ from: keys, aggregate: count(), into: long }}"
     );
     let table = "names: { table: names }, input: { from: names, key_by: event }, p: { from: sums, peek: a }";
-    for new in ["a: count(), b: count()", "a: 'count(filter = key.is_empty())'"] {
-        for others in [filtered.as_str(), regrouped.as_str(), table] {
-            assert!(outcome(others, "a: count()", new).starts_with("refused"), "{others}: {new}");
+    for new in ["a: count(), b: count(), c: count()", "a: 'count(filter = key.is_empty())', b: count()"] {
+        let found = |others: &str| outcome(others, "a: count(), b: count()", new);
+        assert!(found(table).starts_with("refused"), "{new}");
+        for (others, last) in [(&filtered, "shown"), (&regrouped, "all")] {
+            assert!(found(others).contains("derive (from the rows of `sums`)"), "{others}: {new}");
+            assert!(
+                found(&format!("{others}, p: {{ from: {last}, peek: key }}")).starts_with("refused"),
+                "{others}: {new}"
+            );
         }
-        let unfiltered = format!("{STREAM}, {}", COMPACTED.replace("shown", "sums"));
-        assert!(outcome(&unfiltered, "a: count()", new).starts_with("a "), "{new}");
+        let unfiltered = found(&format!("{STREAM}, {}", COMPACTED.replace("shown", "sums")));
+        assert!(unfiltered.starts_with("a ") && !unfiltered.contains("derive"), "{new}");
     }
+}
+
+#[test]
+fn a_forced_edit_before_a_sink_keeps_the_store_and_names_the_sink() {
+    let [old, new] = [1, 2].map(|limit| {
+        let others = format!(
+            "{STREAM}, large: {{ from: sums, filter: a > {limit} }}, shown: {{ from: large, peek: a }}, {COMPACTED}"
+        );
+        identity(&others, "aggregate: { a: count() }")
+    });
+    assert!(verdict(&new, &old).is_err());
+    let forced = Migration::forced(&new, &old);
+    assert!(!forced.rewrites_values() && forced.loses_values() && forced.stale.contains("out"));
+    assert_eq!(verdict(&new, &forced.identity(&new, &old, 0).unwrap()), Ok(None));
 }
 
 #[test]
