@@ -350,7 +350,7 @@ pub(crate) struct UpArgs {
     /// Apply edits after which these connectors may read their data again, such as a rename.
     #[arg(long, value_name = "CONNECTOR,...", value_delimiter = ',')]
     pub(crate) accept_reread: Vec<String>,
-    /// Do not prompt before a migration deletes stored values that cannot be recomputed, or changes an external cluster.
+    /// Do not prompt before a migration deletes stored values that cannot be recomputed.
     #[arg(short, long)]
     pub(crate) yes: bool,
     /// Run in the background until `topology down`.

@@ -16,6 +16,7 @@
 //! * [`planning`] and [`execution`]: printing, confirming and applying plans.
 //! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
 //!   [`events`], [`progress`], [`reports`] and [`supervision`]: printing what `operate` and `launch` report.
+//! * [`migration`] and [`rebuild_prompt`]: the messages and prompts that `migrate`, `replay` and `up` share.
 //! * [`command`]: the commands. No command imports another; `cargo xtask guard` checks this.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
@@ -50,6 +51,8 @@ mod generation;
 mod packaging;
 mod planning;
 mod execution;
+mod rebuild_prompt;
+mod migration;
 mod command;
 
 use std::process::ExitCode;

@@ -23,7 +23,7 @@ impl Processor {
         std::cfg_select! {
             feature = "streams" => match crate::admin::AdminMode::requested() {
                 Some(mode) => mode.run(self),
-                None => self.run_on_cluster(),
+                None => self.run_on_cluster::<crate::admin::auto_migration::AutoMigration>(),
             },
             _ => self.application.run(),
         }

@@ -6,11 +6,12 @@
 //! * [`token`]: HTTP authentication.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors. [`group_protocol`]: KIP-848.
 //! * [`memory_limit`]: a warning before the process runs out of memory.
-//! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
+//! * [`signal`], [`shutdown`], [`closing`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code. [`admin_arguments`]: the command line.
 
 pub(crate) mod admin_arguments;
 pub(crate) mod backoff;
+pub(crate) mod closing;
 pub mod context;
 pub(crate) mod drops;
 pub mod embed;

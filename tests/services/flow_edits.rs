@@ -241,7 +241,11 @@ pub(crate) fn a_holding_stage_cannot_leave_after_the_offsets_have_expired() {
     let (shop, new) = (Shop::after(&[processor("p", "a", HOLD, "x")]), [processor("p", "a", COPY, "x")]);
     shop.expire_offsets("shop-p");
     shop.declare(&new, "");
-    shop.expect_refusal_on_cluster(&new, ("p", "`middle` has held back would never reach topic `x`"), &Remedy::Reset);
+    let reason = "`middle` has held back would never reach topic `x`";
+    // `lint` sees no offsets, so it expects that a migration can drop the stage.
+    let lint = shop.run(&["lint", "--against", "HEAD", "--format", "json"]).expect_code(0).stdout;
+    binary::assert_contains(&lint, &["needs a migration", reason]);
+    shop.expect_refusal_on_cluster(&new, ("p", reason), &Remedy::Reset);
 }
 
 pub(crate) fn a_removed_stage_cannot_return_after_the_offsets_have_expired() {

@@ -12,19 +12,18 @@ use topology::Topology;
 use topology::ir::{Cluster, Processor, Service};
 
 use self::backfill::Backfills;
-pub(crate) use self::resources::MigrationResources;
+use self::resources::MigrationResources;
 use crate::args::MigrateArgs;
 use crate::cargo::Profile;
 use crate::command::Scope;
 use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::migration::{PATH_QUESTION, without_hints};
 use crate::plural::counted;
 use crate::reports::{options, print};
 use crate::session::{self, Session};
 use crate::{planning, unresponsive};
-
-pub(crate) const PATH_QUESTION: &str = "Start the new path with these effects?";
 
 /// One run of the command.
 struct MigrateCommand<'a> {
@@ -118,12 +117,6 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
     command.execute((&paths, &migrations), executables.as_ref(), &resources)
 }
 
-/// The text of a plan without its advice to run this command.
-pub(crate) fn without_hints(text: &str) -> String {
-    let lines = text.lines().filter(|line| !line.trim_start().starts_with("Run `topology migrate"));
-    lines.collect::<Vec<_>>().join("\n")
-}
-
 /// The services to migrate. The processors of a path can only be migrated together.
 fn selected<'t>(topology: &'t Topology, plan: &Plan, named: Option<&Service>) -> Result<Vec<&'t Service>, Failure> {
     if let Some(named) = named.filter(|named| migrate::changes_paths(plan) && !migrate::is_on_new_path(plan, named)) {
@@ -156,8 +149,9 @@ impl<'a> MigrateCommand<'a> {
         }
         paths.check()?;
         if !self.args.change.dry_run && !self.args.change.restart && paths.is_supervised()? {
-            return Err(Failure::environment("cannot migrate the path while `topology up` runs its processors")
-                .help("run `topology up`, which also starts the new processors; nothing was changed"));
+            return Err(Failure::environment("cannot migrate the path while `topology up` runs its processors").help(
+                "run `topology up` on a local cluster, or pass `--restart` and then run it; nothing was changed",
+            ));
         }
         Ok(paths)
     }

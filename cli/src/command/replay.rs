@@ -1,13 +1,10 @@
 //! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
-pub(super) mod prompt;
-
 use operate::internal::remedy::require_confirmation;
 use operate::offsets::Selection;
-use operate::rebuild::{Rebuild, RebuildReport, TopicReport};
+use operate::rebuild::Rebuild;
 use operate::replay::{self, RangeReplay};
 
-use self::prompt::RebuildPrompt;
 use crate::args::ReplayArgs;
 use crate::cargo::Profile;
 use crate::command::Scope;
@@ -16,6 +13,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
 use crate::progress::ProgressLine;
+use crate::rebuild_prompt::{RebuildPrompt, rebuild_text};
 use crate::reports::{offset_change, options, print};
 use crate::session::Session;
 use crate::table::Table;
@@ -81,34 +79,5 @@ fn range_text(report: &RangeReplay) -> String {
     match report.records {
         Some(count) => format!("copied {} to the retry topic of {name}\n{table}", counted(count, "record")),
         None => format!("would copy these records to the retry topic of {name}\n{table}"),
-    }
-}
-
-fn rebuild_text(report: &RebuildReport) -> String {
-    let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "ROWS", "CHANGED", "ADDED", "REMOVED"]);
-    let (name, mut differing, mut moving) = (&report.processor, 0, 0);
-    for TopicReport { diff, stage, role } in &report.topics {
-        differing += diff.changed + diff.added + diff.removed;
-        moving += diff.moving;
-        let counts = [diff.rows, diff.changed, diff.added, diff.removed].map(|count| count.to_string());
-        table.row([stage.as_str(), *role, diff.topic.as_str()].map(str::to_owned).into_iter().chain(counts).collect());
-    }
-    let mut text = match (report.replaced, differing) {
-        (Some(count), _) => format!("replaced {} of {name}\n{table}", counted(count, "row")),
-        (None, 0) if !report.refusals.is_empty() => {
-            format!("no row of {name} differs, but the processor will not start without a replay\n{table}")
-        }
-        (None, 0) => format!("the state of {name} matches its source records\n{table}"),
-        (None, _) => format!("would replace {} of {name}\n{table}", counted(differing, "row")),
-    };
-    if report.replaced.is_none() {
-        text.extend(report.refusals.iter().map(|refusal| format!("{refusal}\n")));
-    }
-    if moving > 0 && report.replaced.is_none() {
-        text += &format!("{} kept changing and could not be compared\n", counted(moving, "row"));
-    }
-    match report.skipped {
-        None | Some(0) => text,
-        Some(count) => text + &format!("skipped {}\n", counted(count, "failed record")),
     }
 }

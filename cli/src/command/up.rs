@@ -40,6 +40,7 @@ use crate::execution::{self, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
+use crate::migration::without_hints;
 use crate::project::Project;
 use crate::terminal::Terminal;
 use crate::toolchain::Built;
@@ -234,12 +235,12 @@ impl Job<'_> {
         // On a local cluster, `up` drains such a topic.
         let is_in_use = |notice: &&Notice| is_external && matches!(notice, Notice::AbandonedTopicInUse { .. });
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
-            self.terminal
-                .info(&format!("     attention: {}", crate::command::migrate::without_hints(&notice.to_string())));
+            let text = notice.to_string();
+            self.terminal.info(&format!("     attention: {}", if is_external { text } else { without_hints(&text) }));
         }
         self.show_new_stores(&plan);
-        // `up` changes an external cluster only for a migration, after confirmation.
-        if !plan.steps.is_empty() && is_external && !self.migrates_external(&plan) {
+        // `up` never changes an external cluster; that requires an explicit `apply`.
+        if !plan.steps.is_empty() && is_external {
             self.terminal.report(&plan.to_text(self.terminal.color));
             return Err(Failure::findings(
                 "the external cluster does not match the manifest, and `up` does not change external clusters",
@@ -266,7 +267,7 @@ impl Job<'_> {
         let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {
             self.terminal.step("Unchanged", "topics and schemas, which already match the manifest");
-        } else if !self.migrates_external(plan) {
+        } else {
             self.show_connector_risks(plan);
             let request = self.request();
             let run = Some((invocation(self.topology, Purpose::Apply), PlanInputs::Compare(&request, desired)));

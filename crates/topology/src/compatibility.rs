@@ -62,10 +62,9 @@ pub mod internal {
     pub use crate::compatibility::derivable::{DerivableBranch, derivable_branches};
     pub use crate::compatibility::package::{PackageChanges, version_findings};
     pub use crate::compatibility::paths::{OldInput, PathChange, PathEdit, PathStart, path_refusal};
-    pub use crate::compatibility::reprocessing::{
-        TableLookup, sinks_from, source_warnings, stores_downstream, table_lookups,
-    };
+    pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
     pub use crate::compatibility::store_change::StoreChange;
+    pub use crate::ir::rebuild::source_warnings;
 }
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.

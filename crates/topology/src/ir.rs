@@ -55,7 +55,7 @@ mod rows;
 mod schedule;
 mod upstream;
 mod event_time;
-mod rebuild;
+pub(crate) mod rebuild;
 mod stored;
 mod damage;
 mod test;

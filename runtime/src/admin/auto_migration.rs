@@ -22,6 +22,7 @@ use crate::client::config::transactional_config;
 use crate::client::producer::TransactionWriter;
 use crate::engine::savepoint::SavepointExchange;
 use crate::processor::Processor;
+use crate::processor::stateful::rollout::RolloutSteps;
 use crate::record::error::Chain;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
@@ -33,37 +34,40 @@ const MIN_BACKOFF: Duration = Duration::from_secs(15);
 const MAX_BACKOFF: Duration = Duration::from_mins(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Waits until the state needs no migration. If that cannot be determined, the usual startup checks decide.
-pub(crate) async fn before_start(processor: &Processor, service: &Service) {
-    if !is_enabled(service) || processor.layout().is_none_or(|layout| layout.repair.is_aggregate) {
-        return;
+pub(crate) struct AutoMigration;
+
+impl RolloutSteps for AutoMigration {
+    /// Waits until the state needs no migration. If that cannot be determined, the usual startup checks decide.
+    async fn before_start(processor: &Processor, service: &Service) {
+        if !is_enabled(service) || processor.layout().is_none_or(|layout| layout.repair.is_aggregate) {
+            return;
+        }
+        service.set_waiting_quietly(Need::Topics, "checking whether the state needs a migration");
+        if let Err(error) = Box::pin(migrate(processor, service)).await {
+            tracing::warn!("starting without a migration: {}", Chain(&error));
+        }
+        service.readiness().mark_met(Need::Topics);
     }
-    service.set_waiting_quietly(Need::Topics, "checking whether the state needs a migration");
-    if let Err(error) = Box::pin(migrate(processor, service)).await {
-        tracing::warn!("starting without a migration: {}", Chain(&error));
+
+    /// Delays the shutdown after a signal until the internal topics are drained, unless other instances remain.
+    /// It keeps the lease until it is dropped, so that instances that stop together take turns.
+    async fn before_stop<T>(exchange: Option<&SavepointExchange>, group: &'static str, service: &Service) -> T {
+        let Some(exchange) = exchange.filter(|it| is_enabled(service) && !it.internal.is_empty()) else {
+            return pending().await;
+        };
+        service.shutdown().intercept_signal().await;
+        let drain = || Savepoint::claim(&connect(group, service)?)?.pause_last_instance();
+        let lease = exchange.is_processing().then(drain).transpose();
+        if let Err(error) = &lease {
+            tracing::warn!("stopping without a savepoint: {}", error.to_string().lines().next().unwrap_or_default());
+        }
+        service.shutdown().stop();
+        pending().await
     }
-    service.readiness().mark_met(Need::Topics);
 }
 
-/// Delays the shutdown after a signal until the internal topics are drained, unless other instances remain. Never ends.
-/// Drop it after the instance has left its group, because instances that stop together take turns.
-pub(crate) async fn before_stop<T>(exchange: Option<&SavepointExchange>, group: &'static str, service: &Service) -> T {
-    let Some(exchange) = exchange.filter(|it| is_enabled(service) && !it.internal.is_empty()) else {
-        return pending().await;
-    };
-    service.shutdown().intercept_signal().await;
-    let drain = || Savepoint::claim(&connect(group, service)?)?.pause_last_instance();
-    let lease = exchange.is_processing().then(drain).transpose();
-    if let Err(error) = &lease {
-        tracing::warn!("stopping without a savepoint: {}", error.to_string().lines().next().unwrap_or_default());
-    }
-    service.shutdown().stop();
-    pending().await
-}
-
-/// An embedded service owns neither the executable nor the signals.
 fn is_enabled(service: &Service) -> bool {
-    service.settings().auto_migrates() && !service.is_embedded && !service.shutdown().is_set()
+    service.settings().auto_migrates() && !service.shutdown().is_set()
 }
 
 fn connect(group: &'static str, service: &Service) -> Result<Driver<MigrateRequest>, ServiceError> {

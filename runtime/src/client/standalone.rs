@@ -1,9 +1,6 @@
 //! A consumer that reads assigned partitions and queries offsets without joining a group.
 
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::thread;
-use std::time::{Duration, Instant};
 
 use auth::kafka::{Authenticated, ClientConfig};
 use rdkafka::Statistics;
@@ -13,11 +10,7 @@ use rdkafka::consumer::{BaseConsumer, ConsumerContext};
 use rdkafka::error::KafkaError;
 
 use super::config;
-
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// One entry for each dropped consumer, which is alive until that has closed.
-static CLOSING: Mutex<Vec<Weak<()>>> = Mutex::new(Vec::new());
+use crate::service::closing;
 
 /// A client context that only forwards librdkafka's log.
 pub(crate) struct QuietContext;
@@ -50,29 +43,13 @@ impl Deref for StandaloneConsumer {
 
 impl Drop for StandaloneConsumer {
     fn drop(&mut self) {
-        let client = self.0.take();
-        let token = Arc::new(());
-        let mut closing = CLOSING.lock().unwrap_or_else(PoisonError::into_inner);
-        closing.retain(|other| other.strong_count() > 0);
-        closing.push(Arc::downgrade(&token));
-        drop(closing);
-        // If no thread can be started, the client is dropped here.
-        thread::Builder::new().name("closing".to_owned()).spawn(move || drop((client, token))).ok();
+        closing::drop_in_background(self.0.take());
     }
 }
 
 impl QuietContext {
     pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
         config.create_with_context(Self).map(|client| StandaloneConsumer(Some(client)))
-    }
-}
-
-/// Blocks until the consumers that were dropped so far have closed, or for a second.
-pub(crate) fn wait_until_closed() {
-    let closing = CLOSING.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    let started = Instant::now();
-    while closing.iter().any(|token| token.strong_count() > 0) && started.elapsed() < CLOSE_TIMEOUT {
-        thread::sleep(Duration::from_millis(5));
     }
 }
 

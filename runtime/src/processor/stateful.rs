@@ -4,6 +4,7 @@
 
 pub(crate) mod offline;
 mod packs;
+pub(crate) mod rollout;
 mod start;
 
 use std::sync::Arc;

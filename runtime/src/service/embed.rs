@@ -95,7 +95,7 @@ where
     stop_with_runtime(&runtime, &service, outcome);
     let run = move || {
         let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(body(service))));
-        crate::client::standalone::wait_until_closed();
+        super::closing::wait();
         let panicked = |panic: Box<_>| Err(ServiceError::Panicked { message: panics::message(&*panic) });
         finish.send(outcome.unwrap_or_else(panicked)).ok();
     };

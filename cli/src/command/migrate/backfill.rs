@@ -11,11 +11,11 @@ use topology::compatibility::internal::BackfillScope;
 use topology::ir::Service;
 
 use crate::args::MigrateArgs;
-use crate::command::replay::prompt::RebuildPrompt;
 use crate::executables::Executables;
 use crate::failure::Failure;
 use crate::plural::counted;
 use crate::progress::ProgressLine;
+use crate::rebuild_prompt::RebuildPrompt;
 use crate::reports::options;
 use crate::session::Session;
 use crate::terminal::Terminal;

@@ -12,17 +12,17 @@ use crate::terminal::Terminal;
 use crate::{interrupt, unresponsive};
 
 /// A plan that the user has confirmed.
-pub(crate) struct MigrationResources<'a> {
-    pub(crate) request: &'a PlanRequest<'a>,
-    pub(crate) plan: &'a Plan,
-    pub(crate) desired: &'a Desired,
-    pub(crate) connection: &'a Connection,
-    pub(crate) terminal: Terminal,
+pub(super) struct MigrationResources<'a> {
+    pub(super) request: &'a PlanRequest<'a>,
+    pub(super) plan: &'a Plan,
+    pub(super) desired: &'a Desired,
+    pub(super) connection: &'a Connection,
+    pub(super) terminal: Terminal,
 }
 
 impl MigrationResources<'_> {
     /// Applies the plan. The ACLs of a new path wait, because they would let it start before it has its offsets.
-    pub(crate) fn apply_before_handover(&self) -> Result<(), Failure> {
+    pub(super) fn apply_before_handover(&self) -> Result<(), Failure> {
         if !changes_paths(self.plan) {
             return self.execute(self.request, self.plan, self.desired);
         }
@@ -32,7 +32,7 @@ impl MigrationResources<'_> {
     }
 
     /// Applies the steps that have waited.
-    pub(crate) fn apply_after_handover(&self) -> Result<(), Failure> {
+    pub(super) fn apply_after_handover(&self) -> Result<(), Failure> {
         if changes_paths(self.plan) { self.plan_and_execute(self.request) } else { Ok(()) }
     }
 

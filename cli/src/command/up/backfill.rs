@@ -85,10 +85,6 @@ impl Job<'_> {
         (migration, program): (&ProcessorMigration<'_>, &ServiceProgram<'_>),
         plan: &Plan,
     ) -> Result<(), Failure> {
-        if self.is_external() && migration.sinks.needs_consent {
-            self.terminal.report(&migration.sinks.lines.join("\n"));
-            self.confirm("Write these rows to the output topics?")?;
-        }
         let lossy = migration.stores.iter().filter(|store| store.loses_values);
         let lossy: BTreeSet<String> = lossy.map(|store| store.stage.clone()).collect();
         if self.yes || lossy.is_empty() {
@@ -101,12 +97,8 @@ impl Job<'_> {
             obstacles = missing_history(context, self.topology, program.service)?;
         }
         let options = ChangeOptions { dry_run: true, restart: false, observer: &Unattended };
-        if self.is_external() {
-            obstacles.push("`up` does not backfill on an external cluster".to_owned());
-        } else {
-            let stages = &lossy | &stages_from_now(plan, self.topology, program.service);
-            obstacles.extend(self.try_backfill(context, (program, &stages), options)?);
-        }
+        let stages = &lossy | &stages_from_now(plan, self.topology, program.service);
+        obstacles.extend(self.try_backfill(context, (program, &stages), options)?);
         // The dry run still sees the open windows. Once they are deleted, a backfill cannot tell which have closed.
         let holders =
             flow.filter(|stage| stage.operation.holds_back().is_some() && lossy.contains(stage.name.as_str()));

@@ -5,7 +5,7 @@ use launch::ProcessSpec;
 use launch::proc::identity::RunId;
 use operate::context::ClusterContext;
 use operate::internal::migrate::{self, PathMigration, ProcessorMigration};
-use operate::internal::plan::{for_migration, refuse_other_conflicts};
+use operate::internal::plan::for_migration;
 use operate::plan::PlanRequest;
 use operate::program::ServiceProgram;
 use provision::Plan;
@@ -13,9 +13,10 @@ use provision::plan::{Change, Notice};
 use topology::ir::{Cluster, Service};
 
 use super::{Job, Planned};
-use crate::command::migrate::{MigrationResources, PATH_QUESTION, without_hints};
+use crate::cargo::Profile;
 use crate::executables::executable;
 use crate::failure::Failure;
+use crate::migration::PATH_QUESTION;
 use crate::planning;
 use crate::toolchain::Built;
 
@@ -23,24 +24,18 @@ impl Job<'_> {
     /// Migrates the processors that need it. They stay stopped until the supervisor gets their new specifications,
     /// because their settings or their executable may have changed too.
     pub(super) fn migrate(&self, planned: &Planned, built: &Built, run: &RunId) -> Result<(), Failure> {
-        let Planned { plan, connection, desired } = planned;
+        let Planned { plan, connection, .. } = planned;
         let Self { project, topology, environment, terminal, .. } = *self;
         let services = self.unmigrated(plan);
-        let is_external = self.migrates_external(plan);
-        if !is_external && (self.is_external() || (services.is_empty() && !migrate::changes_paths(plan))) {
+        if self.is_external() {
+            return self.require_migrated(plan);
+        }
+        if services.is_empty() && !migrate::changes_paths(plan) {
             return Ok(());
         }
         tokio::task::block_in_place(|| {
             let mut affected = topology.services.iter().filter(|service| is_held_back(plan, service));
             affected.try_for_each(|service| migrate::require_no_rebuild(plan, service))?;
-            let request = self.request();
-            let resources = MigrationResources { request: &request, plan, desired, connection, terminal };
-            if is_external {
-                refuse_other_conflicts(plan, &[])?;
-                terminal.report(&without_hints(&plan.to_text(terminal.color)));
-                self.confirm("Apply this plan to the external cluster, and migrate its processors?")?;
-                resources.apply_before_handover()?;
-            }
             let mut context = ClusterContext::connect(connection.clone())?;
             project.attach(&mut context, Some(environment.name.to_string()));
             let mut migrations = Vec::new();
@@ -65,7 +60,7 @@ impl Job<'_> {
                 terminal.step("Migrated", migration.processor());
                 migration.sinks.lines.iter().for_each(|line| terminal.info(line));
             }
-            if is_external { resources.apply_after_handover() } else { Ok(()) }
+            Ok(())
         })
     }
 
@@ -77,10 +72,7 @@ impl Job<'_> {
         if !migrate::changes_paths(plan) {
             return Ok(None);
         }
-        let mut paths = PathMigration::prepare(context, self.topology, plan)?;
-        if self.is_external() {
-            paths.include_added(plan, &[])?;
-        }
+        let paths = PathMigration::prepare(context, self.topology, plan)?;
         paths.check()?;
         if paths.needs_consent() {
             self.confirm(PATH_QUESTION)?;
@@ -90,28 +82,32 @@ impl Job<'_> {
         Ok(Some(paths))
     }
 
-    pub(super) fn confirm(&self, question: &str) -> Result<(), Failure> {
+    fn confirm(&self, question: &str) -> Result<(), Failure> {
         if self.yes || self.terminal.confirm(question, "review the migration above, then run `topology up --yes`")? {
             return Ok(());
         }
         Err(Failure::findings("the migration was not confirmed").help("revert the edit, or run `topology up` again"))
     }
 
-    /// The request for the plan. On an external cluster, `up` takes a savepoint only if it has to.
+    /// The request for the plan. On an external cluster, `up` takes no savepoint.
     pub(super) fn request(&self) -> PlanRequest<'_> {
         let request = planning::request(self.project, self.topology, self.environment);
         if self.is_external() { request } else { for_migration(request) }
     }
 
-    /// Whether a new flow cannot start on an external cluster without a migration.
-    pub(super) fn migrates_external(&self, plan: &Plan) -> bool {
+    /// Fails if a new flow cannot start without a migration, because `up` does not change an external cluster.
+    fn require_migrated(&self, plan: &Plan) -> Result<(), Failure> {
         let is_converted = |service| migrate::needs_conversion(plan, service);
         let moves_offsets = |notice: &Notice| {
             matches!(notice, Notice::PathChanged { conflicts, .. }
                 if conflicts.iter().any(|conflict| !matches!(conflict, Notice::PathNotRecorded { .. })))
         };
-        self.is_external()
-            && (plan.notices.iter().any(moves_offsets) || self.topology.services.iter().any(is_converted))
+        if !plan.notices.iter().any(moves_offsets) && !self.topology.services.iter().any(is_converted) {
+            return Ok(());
+        }
+        let release = if self.profile == Profile::Release { " --release" } else { "" };
+        Err(Failure::findings("a new flow needs a migration, and `up` does not change external clusters")
+            .help(format!("run `topology migrate --restart{release}`, then `topology up{release}` again")))
     }
 
     pub(super) fn is_external(&self) -> bool {
@@ -127,7 +123,7 @@ impl Job<'_> {
         specs: &mut Vec<ProcessSpec>,
     ) -> Result<bool, Failure> {
         let Err(failure) = self.migrate(planned, built, run) else { return Ok(true) };
-        if failure.is_interrupt() || matches!(self.environment.cluster, Cluster::External(_)) {
+        if failure.is_interrupt() || self.is_external() {
             return Err(failure);
         }
         self.terminal.report(&failure.render(self.terminal.color));

@@ -41,23 +41,6 @@ pub fn table_lookups(topology: &Topology, service: &Service) -> BTreeSet<TableLo
     lookups
 }
 
-/// Warnings about the inputs that do not return the same records when a processor reads them again.
-pub fn source_warnings(topology: &Topology, service: &Service) -> Vec<String> {
-    let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
-    let sources = stages.filter_map(|stage| {
-        let topic = &topology[stage.operation.source()?.value];
-        let reason = match stage.operation {
-            Operation::Global { .. } => "is a global table: lookups use its current rows, not the historical ones",
-            Operation::Source { .. } if topic.tombstones => {
-                "is compacted: records removed by compaction are not replayed"
-            }
-            _ => return None,
-        };
-        Some(format!("`{}` {reason}", topic.name))
-    });
-    sources.collect()
-}
-
 /// The sinks that a processor derives from the records of a source.
 pub fn sinks_from(topology: &Topology, processor: &Processor, source: &str) -> BTreeSet<String> {
     let own = links(topology).into_iter().filter(|link| link.group == processor.reading.group.as_str());

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Service, Start, TopicId, Topology};
-use crate::compatibility::internal::source_warnings;
+use super::{Operation, Service, Start, TopicId, Topology};
 
 impl Topology {
     /// The compacted output topics that a rebuild covers: those that no other service writes.
@@ -32,4 +31,21 @@ impl Topology {
         let others = self.services.iter().filter(|other| other.name != service.name);
         others.flat_map(Service::writes).any(|written| written.value == topic)
     }
+}
+
+/// Warnings about the inputs that do not return the same records when a processor reads them again.
+pub fn source_warnings(topology: &Topology, service: &Service) -> Vec<String> {
+    let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
+    let sources = stages.filter_map(|stage| {
+        let topic = &topology[stage.operation.source()?.value];
+        let reason = match stage.operation {
+            Operation::Global { .. } => "is a global table: lookups use its current rows, not the historical ones",
+            Operation::Source { .. } if topic.tombstones => {
+                "is compacted: records removed by compaction are not replayed"
+            }
+            _ => return None,
+        };
+        Some(format!("`{}` {reason}", topic.name))
+    });
+    sources.collect()
 }

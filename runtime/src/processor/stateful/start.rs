@@ -5,9 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use topology_codec::offset_metadata::parts::OffsetMetadata;
+use topology_codec::internal::offset_metadata::OffsetMetadata;
 
-use crate::admin::auto_migration;
 use crate::client::config;
 use crate::client::producer::Producer;
 use crate::client::standalone::for_bulk_reads;
@@ -19,6 +18,7 @@ use crate::eventsourcing::gateway::{CommandGateway, CommandTopic};
 use crate::eventsourcing::routes as command_routes;
 use crate::eventsourcing::routes::CommandServer;
 use crate::processor::Processor;
+use crate::processor::stateful::rollout::{Embedded, RolloutSteps};
 use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed, memory_limit};
@@ -47,17 +47,17 @@ struct Endpoints {
 
 impl Processor {
     /// Runs the processor as a member of its group.
-    pub(crate) fn run_on_cluster(self) -> ExitCode {
+    pub(crate) fn run_on_cluster<R: RolloutSteps>(self) -> ExitCode {
         let (info, endpoints) = (self.application.info, Endpoints::default());
         let routes = endpoints.clone().routes(info.name);
-        service::run_with_routes(info, routes, async |service| self.join_group(endpoints, &service).await)
+        service::run_with_routes(info, routes, async |service| self.join_group::<R>(endpoints, &service).await)
     }
 
     /// Starts the processor as a member of its group, inside an application.
     pub(crate) fn spawn_on_cluster(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
         let (info, endpoints) = (self.application.info, Endpoints::default());
         let routes = endpoints.clone().routes(info.name);
-        embed::spawn(info, config, routes, async move |service| self.join_group(endpoints, &service).await)
+        embed::spawn(info, config, routes, async move |service| self.join_group::<Embedded>(endpoints, &service).await)
     }
 
     /// Identifies the flow in the messages of a savepoint.
@@ -79,7 +79,11 @@ impl Processor {
         follower::spawn(exchange, (layout.changelogs[0], self.flow_digest()), self.application.group, service).map(Some)
     }
 
-    async fn join_group(mut self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
+    async fn join_group<R: RolloutSteps>(
+        mut self,
+        endpoints: Endpoints,
+        service: &Service,
+    ) -> Result<(), ServiceError> {
         if let Some(delay) = service.settings().max_producer_delay() {
             self = self.max_producer_delay(delay);
         }
@@ -96,7 +100,7 @@ impl Processor {
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
-        auto_migration::before_start(&self, service).await;
+        R::before_start(&self, service).await;
         let Self { mut application, streams, .. } = self;
         if let Some((producer, recovery)) = producer.as_ref().zip(recovery.as_ref()) {
             formats.start(producer, recovery);
@@ -153,7 +157,7 @@ impl Processor {
         poller::spawn(&resources.ends, inputs, &config, service)?;
         let outcome = tokio::select! {
             outcome = group::run(service, membership, routes, check_state) => outcome,
-            never = auto_migration::before_stop(savepoint.as_deref(), application.group, service) => never,
+            never = R::before_stop(savepoint.as_deref(), application.group, service) => never,
             never = memory_limit::watch(service), if has_state => match never {},
         };
         if let Some(snapshots) = snapshots {

@@ -18,7 +18,7 @@ use crate::plan::paths::on_cluster;
 
 impl PathMigration<'_> {
     /// Includes the added paths, unless the plan has an unresolved conflict. Returns the `selected` processors that
-    /// are skipped because they run: they may have the new flow already, and must not be stopped for good.
+    /// are skipped because they run: they may have the new flow already, and must not be stopped permanently.
     pub fn include_added(&mut self, plan: &Plan, selected: &[&Service]) -> Result<Vec<String>, Failure> {
         let mut running = Vec::new();
         if plan.notices.iter().any(|it| matches!(it, Notice::RecordsRepeated { .. } | Notice::ResultsStranded { .. })) {

@@ -7,10 +7,11 @@ use std::thread;
 use std::time::Duration;
 
 use operate::internal::remedy::Confirmation;
-use operate::rebuild::RebuildReport;
+use operate::rebuild::{RebuildReport, TopicReport};
 
-use super::rebuild_text;
 use crate::failure::Failure;
+use crate::plural::counted;
+use crate::table::Table;
 use crate::terminal::Terminal;
 
 /// How often an open prompt checks for Ctrl-C.
@@ -63,5 +64,34 @@ impl Confirmation for RebuildPrompt {
         let is_confirmed = matches!(answer, Ok(true));
         *self.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
         is_confirmed
+    }
+}
+
+pub(crate) fn rebuild_text(report: &RebuildReport) -> String {
+    let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "ROWS", "CHANGED", "ADDED", "REMOVED"]);
+    let (name, mut differing, mut moving) = (&report.processor, 0, 0);
+    for TopicReport { diff, stage, role } in &report.topics {
+        differing += diff.changed + diff.added + diff.removed;
+        moving += diff.moving;
+        let counts = [diff.rows, diff.changed, diff.added, diff.removed].map(|count| count.to_string());
+        table.row([stage.as_str(), *role, diff.topic.as_str()].map(str::to_owned).into_iter().chain(counts).collect());
+    }
+    let mut text = match (report.replaced, differing) {
+        (Some(count), _) => format!("replaced {} of {name}\n{table}", counted(count, "row")),
+        (None, 0) if !report.refusals.is_empty() => {
+            format!("no row of {name} differs, but the processor will not start without a replay\n{table}")
+        }
+        (None, 0) => format!("the state of {name} matches its source records\n{table}"),
+        (None, _) => format!("would replace {} of {name}\n{table}", counted(differing, "row")),
+    };
+    if report.replaced.is_none() {
+        text.extend(report.refusals.iter().map(|refusal| format!("{refusal}\n")));
+    }
+    if moving > 0 && report.replaced.is_none() {
+        text += &format!("{} kept changing and could not be compared\n", counted(moving, "row"));
+    }
+    match report.skipped {
+        None | Some(0) => text,
+        Some(count) => text + &format!("skipped {}\n", counted(count, "failed record")),
     }
 }

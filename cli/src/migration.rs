@@ -1,0 +1,9 @@
+//! The messages of a migration that both `migrate` and `up` print.
+
+pub(crate) const PATH_QUESTION: &str = "Start the new path with these effects?";
+
+/// The text of a plan without its advice to run `migrate`.
+pub(crate) fn without_hints(text: &str) -> String {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with("Run `topology migrate"));
+    lines.collect::<Vec<_>>().join("\n")
+}
