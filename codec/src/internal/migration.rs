@@ -182,6 +182,8 @@ impl Migration {
             self.accept_comparisons(own, &mut migrated);
         } else if self.changes_fields() {
             return Err(own.adopt(&migrated).err().unwrap_or_else(|| self.refuse("its fields cannot be migrated")));
+        } else if self.fields.iter().any(|field| field.was.is_some()) && is_convertible(recorded) {
+            self.accept_comparisons(own, &mut migrated);
         }
         let mut adopted = own.adopt(&migrated)?;
         if self.rewrites_values() {

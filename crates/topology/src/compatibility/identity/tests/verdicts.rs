@@ -43,6 +43,7 @@ fn each_field_of_an_aggregation_over_a_stream_gets_a_verb() {
         ("a: count_distinct(event)", "a: count_distinct(event), b: count_distinct(event / 2)", "a Keep, b Add"),
         ("a: count_distinct(event)", "a: count_distinct(event / 2), b: count()", "a Restart, b Add"),
         ("a: count_distinct(event), b: count()", "a: count_distinct(event / 2), b: count()", "a Restart, b Keep"),
+        ("a: count_distinct(event)", "b: count_distinct(event)", "b Keep"),
         ("a: sum(event)", "b: min(event)", "b Restart, a Drop"),
     ] {
         let found = outcome(STREAM, old, new);
