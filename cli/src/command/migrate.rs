@@ -65,8 +65,8 @@ pub(crate) fn run(args: &MigrateArgs, scope: &Scope) -> Result<ExitStatus, Failu
             continue;
         }
         match migrate::require_no_rebuild(&plan, service) {
-            // The backfill takes the place of the migration, and checks that it covers the whole edit.
             Err(_) if backfills.includes(service) && !migrate::is_on_new_path(&plan, service) => {
+                backfills.require_whole_edit(service, &plan)?;
                 services.retain(|other| other.name != service.name);
             }
             checked => checked?,

@@ -263,8 +263,9 @@ pub fn verdict_of_record(own: &StateIdentity, record: &[u8]) -> Result<Option<Mi
 /// What to do about an edit of `service` that no migration covers.
 pub fn remedy(service: &str) -> String {
     format!(
-        "revert the edit; or run `topology migrate {service} --force`, which discards what it cannot convert; or rebuild \
-         all state from the sources with `topology apply` and `topology replay {service}` (add `--restart` under `topology up`)"
+        "revert the edit; or run `topology migrate {service} --backfill STAGE`, which reads that stage from the sources again; \
+         or `topology migrate {service} --force`, which discards what it cannot convert; or rebuild all state with \
+         `topology apply` and `topology replay {service}`. Under `topology up`, add `--restart`"
     )
 }
 

@@ -6,6 +6,7 @@ use operate::internal::backfill::Backfill;
 use operate::internal::migrate::MigrationReport;
 use operate::internal::remedy::Confirmation;
 use operate::rebuild::TopicReport;
+use provision::Plan;
 use topology::Topology;
 use topology::compatibility::internal::BackfillScope;
 use topology::ir::Service;
@@ -61,6 +62,12 @@ impl<'a> Backfills<'a> {
 
     pub(super) fn includes(&self, service: &Service) -> bool {
         self.all.iter().any(|backfill| backfill.service.name == service.name)
+    }
+
+    /// Fails unless the backfill of a processor can take the place of its migration.
+    pub(super) fn require_whole_edit(&self, service: &Service, plan: &Plan) -> Result<(), Failure> {
+        let mut own = self.all.iter().filter(|backfill| backfill.service.name == service.name);
+        own.try_for_each(|backfill| backfill.require_whole_edit(plan))
     }
 
     /// Adds the verbs to a report. They replace those of the migration, which say `from now`.

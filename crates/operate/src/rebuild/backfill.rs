@@ -64,6 +64,26 @@ impl<'a> Backfill<'a> {
         Ok(Self { context, scope, service, reach, warnings: warnings.into_iter().collect() })
     }
 
+    /// Fails unless it rewrites every store that the new flow cannot use, as it must if no migration precedes it.
+    pub fn require_whole_edit(&self, plan: &Plan) -> Result<(), Failure> {
+        let stores = self.scope.stores();
+        for notice in &plan.notices {
+            let (processor, stage, reason) = match notice {
+                Notice::RebuildRequired { processor, stage, reason } => (processor, stage, reason.as_str()),
+                Notice::StoreChanged { processor, stage, needs_migration: true, .. } => {
+                    (processor, stage, "it needs a migration, which the edit of another stage prevents")
+                }
+                _ => continue,
+            };
+            if processor == self.service.name.as_str() && !stores.contains(&(stage.clone(), BTreeSet::new())) {
+                return Err(Failure::environment(format!("cannot backfill: stage `{stage}` has changed: {reason}")).help(format!(
+                    "deploy that edit separately, or pass `--backfill {stage}`, which replaces all its values; nothing was backfilled"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Adds its verbs to those of a migration, in place of the ones that it overrides.
     pub fn describe(&self, stores: &mut Vec<StoreReport>) {
         for (stage, fields) in self.scope.stores() {

@@ -146,6 +146,8 @@ impl Ledger {
 fn a_backfill_changes_only_the_named_values_and_what_is_derived_from_them() {
     let folder = project::fixture("migrations", "migrations-backfill");
     let manifest = format!("{}{FLOW}", MANIFEST.split_once("hourly:").expect("the fixture has this topic").0);
+    // The other tests build a crate of the same name, with other services, into the same target directory.
+    let manifest = manifest.replace("topology: stall", "topology: audited");
     declare(&folder, &manifest);
     write(&folder, "rules.rs", "pub fn minimum() -> i64 { 100 }\n");
     let mut shop =
@@ -183,6 +185,8 @@ fn a_backfill_changes_only_the_named_values_and_what_is_derived_from_them() {
     // No migration covers these two edits.
     shop.edit("{ large:", "{ revenue: max(event), large:");
     shop.edit("table: prices", "table: offers");
+    shop.run(&["up"], 1, &["`topology migrate auditor --backfill STAGE`"]);
+    shop.run(&["migrate", "--backfill", "totals", "--dry-run"], 3, &["cannot backfill: stage `prices`"]);
     shop.run(
         &["migrate", "--backfill", "totals", "--restart", "--yes"],
         3,

@@ -188,10 +188,10 @@ processors:
     declare(&stall.folder, &flow(STATELESS, STATELESS));
     assert_contains(
         &stall.command(&["up"])().expect_code(2).stderr,
-        &["pending results for `second`: drop", "`--yes`"],
+        &["pending results for `second`: drop", "`topology up --yes`"],
     );
     stall.command(&["up", "--yes"])().expect_code(0);
-    assert!(!stall.command(&["plan"])().expect_code(0).stdout.contains("migration"));
+    assert!(!stall.command(&["plan"])().expect_code(0).stdout.contains("needs a migration"));
     stall.send_steps(3);
     stall.expect_sum("second", 18 + 3);
 

@@ -136,7 +136,7 @@ fn simulate(seed: u64) -> Vec<Ending> {
 fn any_sequence_of_edits_equals_its_batch_reference() {
     let counts: Mutex<BTreeMap<Ending, u32>> = Mutex::default();
     with_seeds(SEQUENCES, |seed| {
-        simulate(seed).into_iter().for_each(|ending| *lock(&counts).entry(ending).or_default() += 1)
+        simulate(seed).into_iter().for_each(|ending| *lock(&counts).entry(ending).or_default() += 1);
     });
     let counts = lock(&counts);
     let total: u32 = counts.values().sum();

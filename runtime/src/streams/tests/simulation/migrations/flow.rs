@@ -112,20 +112,12 @@ impl Flow {
         [self.groups.is_some(), self.single.is_some(), self.windows.is_some()]
     }
 
-    /// Whether the service may refuse this flow with `error` after `old` has run. It migrates neither a `count_distinct`
-    /// that is renamed without an alias nor another `emit`, and only the CLI drops the results of a final window.
+    /// Whether the service may refuse this flow with `error` after `old` has run. It does not migrate another `emit`,
+    /// and only the CLI drops the results of a final window.
     pub(super) fn may_be_refused(&self, old: &Self, error: &str) -> bool {
         let both = self.windows.as_ref().zip(old.windows.as_ref());
         let has_other_emit = both.is_some_and(|(new, old)| new.is_final != old.is_final);
-        (has_other_emit && error.contains("stage `windows`"))
-            || (self.renames_distinct_count(old) && error.contains("stored hashes"))
-    }
-
-    fn renames_distinct_count(&self, old: &Self) -> bool {
-        Stage::ALL.into_iter().any(|stage| {
-            let mut counts = self.fields(stage).iter().filter(|field| field.function == Function::CountDistinct);
-            counts.any(|field| old.fields(stage).contains(&Field { is_renamed: !field.is_renamed, ..*field }))
-        })
+        has_other_emit && error.contains("stage `windows`")
     }
 
     /// The fields of a stage; none if the flow lacks the stage.
