@@ -6,10 +6,10 @@
 //! all call [`PendingResults::stranded`] to decide whether a flow can continue from the offsets.
 //!
 //! * `parts`: everything that the metadata of an offset can contain, as one type.
-//! * `format`: its text and its size limit.
+//! * `format`: its string and its size limit.
 //! * `retired`: the changelogs of removed stores.
 //! * `skips`: the records that an operator has asked to skip.
-//! * `released` and [`sinks`]: functions that work on the text.
+//! * `released` and [`sinks`]: functions that work on the string.
 
 pub(crate) mod parts;
 mod format;

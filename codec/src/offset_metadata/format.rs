@@ -1,6 +1,6 @@
 //! Parses and encodes [`OffsetMetadata`]: an address, followed by parts of the form ` label1=value`.
 //!
-//! The digit in a label is the format version of its part. Earlier releases search the text for their labels, so the
+//! The digit in a label is the format version of its part. Earlier releases search the string for their labels, so the
 //! order of the parts is fixed, and a new one belongs before the pending results. Release 0.2.0-beta takes any 16
 //! hexadecimal digits for a changelog id, so the parts of a stateful processor separate their hashes.
 

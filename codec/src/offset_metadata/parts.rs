@@ -12,7 +12,7 @@ const MIN_RETIRED_IDS: usize = 16;
 /// The metadata of one committed offset. The fields have their stored order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OffsetMetadata {
-    /// The address of the instance that has the state, or the text of another application.
+    /// The address of the instance that has the state, or the string of another application.
     pub address: String,
     /// The [id](super::changelog_id) of each changelog of the flow.
     pub changelogs: Option<Vec<u64>>,
@@ -104,7 +104,7 @@ impl OffsetMetadata {
         self.reached = self.sinks.as_ref().filter(|all| all.len() > reached.len()).map(|_| name_hashes(reached));
     }
 
-    /// Drops the least important information, because the text is `excess` bytes too long. Returns `false` if only
+    /// Drops the least important information, because the string is `excess` bytes too long. Returns `false` if only
     /// essential parts are left.
     pub(super) fn shrink(&mut self, excess: usize) -> bool {
         self.stateful_sinks.take().is_some()

@@ -1,4 +1,4 @@
-//! The items of release 0.2.0 that work on the text of the metadata. New code uses [`OffsetMetadata`].
+//! The items of release 0.2.0 that work on the string of the metadata. New code uses [`OffsetMetadata`].
 
 use super::parts::OffsetMetadata;
 use super::{PendingResults, format};

@@ -1,4 +1,4 @@
-//! Adds the sinks of a processor to the text of its offset metadata.
+//! Adds the sinks of a processor to the string of its offset metadata.
 
 use std::collections::BTreeSet;
 
