@@ -9,7 +9,8 @@
 
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(`
-    :host { position: relative; contain: inline-size; }
+    /* The canvas keeps its width until the frame after a resize. */
+    :host { position: relative; contain: inline-size; overflow-x: clip; }
     .u-wrap { position: relative; user-select: none; }
     .u-over, .u-under, .u-axis, .u-cursor-x, .u-cursor-pt, .u-select { position: absolute; }
     canvas { display: block; position: relative; width: 100%; height: 100%; }
