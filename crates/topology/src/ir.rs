@@ -22,6 +22,7 @@ mod pinned;
 pub(crate) mod name_lock;
 mod subjects;
 mod key_version;
+mod framing;
 mod failure;
 mod internal;
 mod service;
@@ -320,7 +321,7 @@ pub enum Payload {
     Int,
     /// 64 bits, big endian (Kafka's `LongSerializer`).
     Long,
-    /// A record of a schema, in the Schema Registry wire format unless [`Topic::is_unframed`].
+    /// A record of a schema, in the Schema Registry wire format unless [`Topology::is_unframed`].
     Schema(SchemaId),
     /// A record of one of several schemas, in the Schema Registry wire format.
     OneOf(ChoiceId),

@@ -123,7 +123,7 @@ fn resolve_with(
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
-    let topic::Topics { list: topics, settings, key_versions, declared, only_in } =
+    let topic::Topics { list: topics, settings, key_versions, unframed_keys, declared, only_in } =
         topic::resolve(&section, (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
@@ -193,6 +193,7 @@ fn resolve_with(
         extensions: Arc::new(Extensions {
             package,
             key_versions,
+            unframed_keys,
             services: services.extensions,
             environments: extensions,
             policies: policy_extensions,

@@ -82,6 +82,11 @@ pub(crate) const TOPIC: Shape = Shape {
             "`none` if the values are plain JSON, without a schema id, as Kafka Connect's `JsonConverter` writes them. \
              Default: `confluent`.",
         ),
+        key(
+            "key_framing",
+            word::<Framing>(),
+            "`none` if the keys are plain JSON, like `framing`. Default: `confluent`.",
+        ),
         key("validate", Type::Flag, "Whether the embedded cluster rejects records that have another schema."),
         PROTECTED,
         PARTITIONS,

@@ -300,7 +300,7 @@ impl Topic {
         }
     }
 
-    /// Whether its keys or values are plain JSON, without the magic byte and a schema id. Keys never are.
+    /// Whether `side` is the value and is plain JSON. [`Topology::is_unframed`] also covers keys.
     pub fn is_unframed(&self, side: Side) -> bool {
         side == Side::Value && self.unframed.is_some()
     }

@@ -21,6 +21,8 @@ use crate::source::{Location, Spanned};
 pub(crate) struct Extensions {
     pub(crate) package: Package,
     pub(crate) key_versions: KeyVersions,
+    /// The location of each `key_framing: none`, by the declared name of the topic.
+    pub(crate) unframed_keys: BTreeMap<String, Location>,
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
     pub(crate) environments: BTreeMap<EnvironmentName, EnvironmentExtension>,
     pub(crate) policies: BTreeMap<String, PolicyExtension>,

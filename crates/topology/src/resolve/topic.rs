@@ -4,6 +4,7 @@ mod key_version;
 mod payload;
 mod traffic;
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
@@ -40,6 +41,7 @@ pub(super) struct Topics<'t> {
     /// The settings that each topic declares itself.
     pub(super) settings: Vec<TopicSettings>,
     pub(super) key_versions: KeyVersions,
+    pub(super) unframed_keys: BTreeMap<String, Location>,
     pub(super) declared: Declared<'t, TopicId>,
     pub(super) only_in: OnlyIn<'t, TopicId>,
 }
@@ -64,6 +66,7 @@ pub(super) fn resolve<'t>(
         list: Vec::with_capacity(count),
         settings: Vec::with_capacity(count),
         key_versions: KeyVersions::new(),
+        unframed_keys: BTreeMap::new(),
         declared: section.declarations(),
         only_in: Vec::new(),
     };
@@ -72,6 +75,8 @@ pub(super) fn resolve<'t>(
         found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
         if let Some((mut topic, own, fields)) = topic {
             found.key_versions.extend(key_version(&fields, &topic, findings));
+            let unframed_key = fields.get("key_framing").and_then(|field| unframed(&field, findings));
+            found.unframed_keys.extend(unframed_key.map(|location| (topic.name.to_string(), location)));
             let only_in = fields.get("environments");
             found.only_in.extend(only_in.map(|field| (TopicId(found.list.len()), field)));
             topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);

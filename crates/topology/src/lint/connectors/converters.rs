@@ -203,15 +203,16 @@ impl<'t> Converter<'t> {
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;
-        if name == "Json" && topic.is_unframed(self.side) {
+        if name == "Json" && self.topology.is_unframed(topic, self.side) {
             return self.json_settings(topic).map(labelled);
         }
         // `ByteArrayConverter` passes the bytes of a record on unchanged.
         if name == "ByteArray" || Some(name) == short_name(fitting) || others.contains(&name) {
             return None;
         }
-        let is_json = name == "Json" && short_name(fitting) == Some("JsonSchema") && self.side == Side::Value;
-        let alternative = if is_json { ", or set `framing: none` on the topic" } else { "" };
+        let is_json = name == "Json" && short_name(fitting) == Some("JsonSchema");
+        let framing = self.side.framing_key();
+        let alternative = if is_json { format!(", or set `{framing}: none` on the topic") } else { String::new() };
         let (what, help) = (format!("does not fit topic `{}`", topic.name), format!("use `{fitting}`{alternative}"));
         Some(labelled(self.finding(&MISMATCH, &what, help)))
     }
@@ -223,7 +224,7 @@ impl<'t> Converter<'t> {
             Payload::String => ("org.apache.kafka.connect.storage.StringConverter", &["Json"]),
             Payload::Int => ("org.apache.kafka.connect.converters.IntegerConverter", &[]),
             Payload::Long => ("org.apache.kafka.connect.converters.LongConverter", &[]),
-            _ if topic.is_unframed(self.side) => (JSON, &["String"]),
+            _ if self.topology.is_unframed(topic, self.side) => (JSON, &["String"]),
             Payload::Schema(_) | Payload::OneOf(_) => {
                 let schema = *self.topology.schemas_of(payload).first()?;
                 match self.topology.files.get(&self.topology[schema].source)?.format {
