@@ -13,7 +13,7 @@
 //!
 //! * [`kafka`], [`jars`]: Apache Kafka and Java libraries, to compare the product with.
 //! * [`connect`]: a Kafka Connect worker.
-//! * [`postgres`]: a PostgreSQL server.
+//! * [`postgres`], [`mariadb`]: database servers.
 //! * [`browser`]: headless Chromium.
 //! * [`mock_server`]: an HTTP server whose responses the test provides.
 //! * [`late_requests`]: a Kafka proxy that delivers `EndTxn` requests late.
@@ -44,6 +44,7 @@ pub mod json_fields;
 pub mod kafka;
 pub mod late_requests;
 pub mod latin1_header;
+pub mod mariadb;
 pub mod mock_server;
 pub mod poll;
 pub mod ports;

@@ -223,7 +223,8 @@ pub mod internal {
     pub use crate::engine::plan::stakes::unreviewed_losses;
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
-    pub use crate::resource::notice::methods::{backfill_available, path_changed, store_changed};
+    pub use crate::resource::connector::catalog::{Catalogs, read_catalogs};
+    pub use crate::resource::notice::methods::{backfill_available, database_notice, path_changed, store_changed};
     pub use crate::resource::selection::Selection;
     pub use crate::resource::selection::selector::Selector;
 }

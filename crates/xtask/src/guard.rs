@@ -58,6 +58,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
         ],
         "the embedded cluster must be independent of every client and of the code that it tests",
     ),
+    ("topology-database", &["topology", "rdkafka", "krafka"], "catalogs are independent of manifests and Kafka"),
     ("topology-launch", &["topology-broker"], "launch starts the cluster as a process"),
     (
         "topology-console",

@@ -517,6 +517,16 @@ pub enum Notice {
         /// Whether `topology migrate` must stop the old flow at a savepoint.
         needs_savepoint: bool,
     },
+    /// A finding about the database of a connector, which does not block the plan.
+    #[non_exhaustive]
+    Database {
+        /// What was found, with the names of the connectors.
+        what: String,
+        /// Why it matters, as a sentence.
+        why: String,
+        /// What to do.
+        help: String,
+    },
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
         /// The needed ACL, as a sentence without a period.

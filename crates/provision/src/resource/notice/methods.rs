@@ -10,6 +10,11 @@ pub fn backfill_available(processor: &str, reach: Vec<String>) -> Notice {
     Notice::BackfillAvailable { processor: processor.to_owned(), reach }
 }
 
+/// Creates a [`Notice::Database`].
+pub fn database_notice(what: String, why: &str, help: String) -> Notice {
+    Notice::Database { what, why: why.to_owned(), help }
+}
+
 /// Creates a [`Notice::StoreChanged`].
 pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notice {
     Notice::StoreChanged {

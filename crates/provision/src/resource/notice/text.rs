@@ -35,6 +35,7 @@ impl Display for Notice {
         Notice::NotValidated { topics, why } => {
             format!("Not validated by the brokers ({why}): {}", in_line(topics))
         }
+        Notice::Database { what, why, help } => format!("Warning for {what}\n    {why}\n    help: {help}"),
         Notice::AclsNotOwned { acls } => {
             format!("Not declared and not known to be created by this manifest, so `--delete` keeps these ACLs:\n    {}", listed(acls))
         }

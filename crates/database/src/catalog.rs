@@ -1,0 +1,99 @@
+//! What one source sees of its database.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+
+use crate::encoding::Encoding;
+use crate::session::hex;
+use crate::source::Source;
+use crate::table::{Column, Table};
+use crate::{mysql, postgres};
+
+/// The tables of a source, and the state of their replication.
+#[derive(Debug)]
+pub struct Catalog {
+    pub(crate) source: Source,
+    pub(crate) database: Arc<Database>,
+}
+
+/// The state of a source's replication slot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SlotState {
+    /// The server has no slots.
+    NotUsed,
+    /// It was never created, or was dropped.
+    Missing,
+    /// The server has deleted changes that were not read.
+    Invalidated,
+    /// No client reads it.
+    Inactive,
+    /// A client reads it.
+    Active,
+}
+
+/// What one session has read, for all sources that share its login.
+#[derive(Debug)]
+pub(crate) struct Database {
+    pub(crate) tables: BTreeMap<String, Table>,
+    pub(crate) server: Server,
+}
+
+#[derive(Debug)]
+pub(crate) enum Server {
+    Postgres(postgres::Replication),
+    MySql(mysql::Settings),
+}
+
+impl Catalog {
+    /// A hash that changes when the rows of a table can have changed without events; `None` if there is no such table.
+    ///
+    /// It is stored, so a change of its input causes a snapshot of every table.
+    pub fn fingerprint(&self, table: &str) -> Option<String> {
+        let table = self.database.tables.get(table)?;
+        let membership = match &self.database.server {
+            Server::Postgres(replication) => replication.membership(&self.source, &table.name).map(|it| it.text("id")),
+            Server::MySql(_) => None,
+        };
+        let column = |it: &Column| json!([it.name, it.position, it.base, it.scale]);
+        let columns = [self.source.key_columns(table), self.source.value_columns(table)];
+        let columns = columns.map(|columns| columns.into_iter().map(column).collect::<Vec<_>>());
+        Some(hex(&Sha256::digest(json!([table.storage, membership, columns]).to_string())[..8]))
+    }
+
+    /// The state of the replication slot.
+    pub fn slot(&self) -> SlotState {
+        match &self.database.server {
+            Server::Postgres(replication) => replication.slot_state(&self.source),
+            Server::MySql(_) => SlotState::NotUsed,
+        }
+    }
+
+    /// Whether the publication has a table, or the server needs no publication.
+    pub fn is_published(&self, table: &str) -> bool {
+        match &self.database.server {
+            Server::Postgres(replication) => replication.membership(&self.source, table).is_some(),
+            Server::MySql(_) => true,
+        }
+    }
+
+    /// The number of rows according to the server's statistics.
+    pub fn estimated_rows(&self, table: &str) -> Option<u64> {
+        self.database.tables.get(table)?.estimated_rows
+    }
+
+    /// Those tables of the source that exist.
+    pub(crate) fn tables(&self) -> impl Iterator<Item = &Table> {
+        self.source.tables.iter().filter_map(|name| self.database.tables.get(name))
+    }
+
+    /// The encoding of a column or of its elements; `None` if Debezium drops or damages its values.
+    pub(crate) fn encoding(&self, table: &Table, column: &Column) -> Option<Encoding> {
+        match &self.database.server {
+            Server::Postgres(_) => postgres::encoding(&self.source, column),
+            Server::MySql(_) => mysql::encoding(&self.source, table, column),
+        }
+    }
+}
