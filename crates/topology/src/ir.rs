@@ -29,7 +29,7 @@ mod service;
 mod config_text;
 mod connector;
 mod connect;
-mod source_topics;
+mod source_model;
 mod sink;
 mod language;
 mod hosting;
@@ -121,8 +121,8 @@ pub use service::{
     Service, ServiceKind, Start, Then,
 };
 pub use setting::Setting;
-pub(crate) use source_topics::implied_topics;
-pub use source_topics::{publication, replication_slot};
+pub(crate) use source_model::{ConnectShape, SourceRecords};
+pub use source_model::{DatabaseKind, SourceModel, SourceTopic, SourceTopicRole, publication, replication_slot};
 pub use stored::{StoredAccumulator, StoredRows};
 pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 pub(crate) use subjects::DeclaredSubject;

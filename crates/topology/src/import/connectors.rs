@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::Regex;
 
-use crate::ir::{ConfigText, Connector, ConnectorKind, implied_topics};
+use crate::ir::{ConfigText, Connector, ConnectorKind, SourceModel};
 use crate::name::{ConnectorName, TopicName};
 use crate::yaml::Yaml;
 
@@ -60,8 +60,8 @@ impl FoundConnector {
             }
             (ConnectorKind::Source, _) => {
                 let implied =
-                    implied_topics(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key));
-                self.topics.iter().cloned().chain(implied.into_iter().map(|(_, topic)| topic)).collect()
+                    SourceModel::new(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key));
+                self.topics.iter().cloned().chain(implied.topics.into_iter().map(|topic| topic.name)).collect()
             }
         };
         let mut seen = BTreeSet::new();

@@ -15,7 +15,6 @@ use regex_lite::Regex;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
     ConnectProvider, Connector, ConnectorKind, Guarantee, Plugin, Processor, Service, ServiceKind, TopicId, Topology,
-    implied_topics,
 };
 use crate::name::GroupId;
 use crate::rule::Rule;
@@ -177,7 +176,7 @@ fn undeclared_outputs(topology: &Topology, source: &Connector) -> Vec<Diagnostic
     let is_same = |key: &str, one: &str, other: &str| {
         one == other || (key.ends_with(".include.list") && one.eq_ignore_ascii_case(other))
     };
-    let mut implied = implied_topics(&source.class.value, |key| source.setting(key));
+    let mut implied = Vec::from_iter(topology.source_model(source).topics.into_iter().map(|it| (it.setting, it.name)));
     implied.retain(|(key, name)| source.writes().all(|topic| !is_same(key, topology[topic.value].name.as_str(), name)));
     let finding = |(key, name): (&str, String)| {
         let help = match name.strip_prefix("__debezium-heartbeat.") {
