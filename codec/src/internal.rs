@@ -2,6 +2,7 @@
 
 mod tokens;
 mod encoding;
+mod plain_key;
 #[cfg(feature = "admin")]
 pub mod adoption;
 pub mod bytes_root;
@@ -15,6 +16,7 @@ pub mod migration_status;
 pub mod reported;
 
 pub use encoding::{SchemaText, encode_identically};
+pub use plain_key::escape_like_connect;
 pub use tokens::Tokens;
 
 /// The metadata of a committed offset.

@@ -244,10 +244,14 @@ impl Catalog {
         let reading = ident(&self.modules[4]);
         for (id, schema) in topology.schemas() {
             let Some(path) = self.schema(id).filter(|_| schema.format() != Format::Avro) else { continue };
-            if !done.insert(path) {
+            if !done.insert(path) || self.json.is_alias(id) {
                 continue;
             }
             let (path, contract) = (full(path), contract::of(topology, id));
+            if topology.is_plain_key(Payload::Schema(id)) {
+                let root = ident(&self.modules[1]);
+                implementations.extend(self.json.key_conversion(id, &path, &quote!(crate::#root)));
+            }
             let (write, read) = match schema.format() {
                 Format::Protobuf => (
                     quote!(::prost::Message::encode(self, out).expect("a vector takes everything");),

@@ -4,17 +4,19 @@
 //!
 //! * `code`: the type definitions.
 //! * `decode`: their deserialization.
+//! * `plain_keys`: the conversions and aliases of keys without a schema id.
 //! * `reading`: deserialization support, copied verbatim into the generated crate and compiled here for its tests.
 
 mod code;
 mod decode;
+mod plain_keys;
 #[cfg(test)]
 #[expect(dead_code, reason = "the tests of the generated crates use the rest")]
 mod reading;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -44,14 +46,19 @@ pub(crate) struct Json {
     reading: String,
     /// The union types, and all types that they contain.
     branches: BTreeSet<DefinitionId>,
+    /// The key types that stand for another type.
+    aliases: BTreeMap<DefinitionId, DefinitionId>,
 }
 
 impl Json {
     /// Resolves every JSON Schema; `reading` is the name of the deserialization module.
     pub(crate) fn new(topology: &Topology, reading: &str) -> Self {
         let types = JsonTypes::new(topology);
-        let branches = branches(&types);
-        Self { types, reading: reading.to_owned(), branches }
+        let aliases = plain_keys::aliases(topology, &types);
+        let mut branches = branches(&types);
+        let targets: Vec<DefinitionId> = branches.iter().filter_map(|id| aliases.get(id).copied()).collect();
+        branches.extend(targets);
+        Self { types, reading: reading.to_owned(), branches, aliases }
     }
 
     /// Whether the topology has no JSON Schemas.

@@ -204,7 +204,7 @@ fn output_definition(names: &Names<'_>, service: &Service, consumer: &Consumer, 
 fn sends(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
     let (constant, send, delete) = (names.constant(topic), names.method("send", topic), names.method("delete", topic));
-    let key = Parameter::new("key", names, node.key.value);
+    let key = Parameter::key(names, node);
     let value = Parameter::value(names, node);
     let (key_parameter, value_parameter) = (&key.declared, &value.declared);
     let (sent_key, sent_value) = (&key.sent, &value.sent);

@@ -64,6 +64,11 @@ impl Parameter {
         }
     }
 
+    /// The parameter for the keys of a topic.
+    pub(super) fn key(names: &Names<'_>, topic: &Topic) -> Self {
+        Self { format: names.key_format(topic.key.value), ..Self::new("key", names, topic.key.value) }
+    }
+
     /// The parameter for the values of a topic.
     pub(super) fn value(names: &Names<'_>, topic: &Topic) -> Self {
         Self { format: names.value_format(topic), ..Self::new("value", names, topic.value.value) }

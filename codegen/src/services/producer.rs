@@ -167,7 +167,7 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
 /// The methods of a topic: queueing and sending a value, and deleting a key if the topic allows tombstones.
 fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
-    let key = Parameter::new("key", names, node.key.value);
+    let key = Parameter::key(names, node);
     let value = Parameter::value(names, node);
     let about = about(node.doc.as_deref());
     let constant = names.constant(topic);

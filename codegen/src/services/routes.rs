@@ -48,7 +48,7 @@ pub(super) fn types(names: &Names<'_>, consumer: &Consumer) -> Vec<Ident> {
 fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, route): (TopicId, &Ident)) -> TokenStream {
     let node = &names.topology[topic];
     let (method, handler) = (names.handler(topic), preamble::service_type(&service.name));
-    let (key, value) = (names.format(node.key.value), names.value_format(node));
+    let (key, value) = (names.key_format(node.key.value), names.value_format(node));
     let value = if node.tombstones { quote!(format::Nullable<#value>) } else { value };
     let (owned_key, owned_value) = (names.owned(node.key.value), names.topic_value(topic));
     let message = quote!(topology_runtime::Message<#owned_key, #owned_value>);

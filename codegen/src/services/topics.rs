@@ -26,7 +26,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let text = topic.name.as_str();
         let doc = doc::of(topic.doc.as_deref(), &format!("The topic `{text}`."));
         let constant = names.constant(id);
-        let key = names.format(topic.key.value);
+        let key = names.key_format(topic.key.value);
         let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
@@ -72,7 +72,7 @@ fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream>
     let has_context = |schema| names.topology.subject_name(topic, side, schema).is_some_and(|it| it.starts_with(':'));
     let is_default = topic.strategy(side) == SubjectNameStrategy::Topic
         && matches!(payload, Payload::Schema(schema) if !has_context(schema));
-    if is_default || topic.is_unframed(side) {
+    if is_default || names.topology.is_unframed(topic, side) {
         return None;
     }
     let schemas = match payload {

@@ -42,6 +42,15 @@ impl Names<'_> {
         }
     }
 
+    /// The marker type for keys, in topics and in state stores.
+    pub(super) fn key_format(&self, key: Payload) -> TokenStream {
+        if !self.topology.is_plain_key(key) {
+            return self.format(key);
+        }
+        let record = self.owned(key);
+        quote!(format::PlainKey<#record>)
+    }
+
     /// The marker type for the values of a declared topic, without its tombstones.
     pub(super) fn value_format(&self, topic: &Topic) -> TokenStream {
         if !topic.is_unframed(Side::Value) {

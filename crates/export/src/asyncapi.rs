@@ -199,6 +199,9 @@ fn described(topology: &Topology, topic: &Topic, mut message: Value, mut binding
     if topic.key.value != Payload::Nothing {
         binding["key"] = key(topology, topic.key.value);
     }
+    if topology.is_unframed(topic, Side::Key) {
+        binding["x-key-framing"] = "none".into();
+    }
     binding["bindingVersion"] = BINDING.into();
     message["bindings"] = json!({ "kafka": binding });
     message

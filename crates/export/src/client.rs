@@ -138,7 +138,7 @@ impl ClientSettings<'_> {
     /// The subjects that a client's serializer needs. Plain JSON has none.
     fn subjects(&self, topic: &Topic, side: Side) -> BTreeSet<String> {
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
-        let schemas = schemas.filter(|_| !topic.is_unframed(side));
+        let schemas = schemas.filter(|_| !self.topology.is_unframed(topic, side));
         schemas.filter_map(|schema| self.topology.subject_name(topic, side, schema)).collect()
     }
 

@@ -140,7 +140,7 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// Calls `each` with every matching dead letter, including its content.
     pub fn show(&self, filter: DlqFilter<'_>, mut each: impl FnMut(DeadLetter)) -> Result<(), Failure> {
-        let mut decoder = Decoder::new(self.context.schemas()?);
+        let mut decoder = self.context.decoder(self.context.schemas()?);
         interrupt::block_on(
             self.read(filter, |record, headers| self.decode(&mut decoder, &record, headers).map(&mut each)),
         )

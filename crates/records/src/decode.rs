@@ -7,7 +7,7 @@ mod cache;
 mod reading;
 mod content;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use codec::dynamic::JsonCodec;
 use schema::Document;
@@ -114,6 +114,8 @@ pub struct RecordTypes<'a> {
 pub struct Decoder<S> {
     schemas: S,
     deserializers: Deserializers,
+    /// The topics whose keys are JSON without a schema id.
+    unframed_keys: BTreeSet<String>,
     cache: SchemaCache,
     /// The schema ids of the value subject and of the key subject of each topic.
     subjects: BTreeMap<String, [Option<SubjectIds>; 2]>,
@@ -138,6 +140,7 @@ impl<S: Schemas> Decoder<S> {
         Self {
             schemas,
             deserializers: Deserializers::default(),
+            unframed_keys: BTreeSet::new(),
             cache: SchemaCache::default(),
             subjects: BTreeMap::new(),
             misses: 0,
@@ -148,6 +151,18 @@ impl<S: Schemas> Decoder<S> {
     #[doc(hidden)]
     pub fn with_deserializers(self, deserializers: Deserializers) -> Self {
         Self { deserializers, ..self }
+    }
+
+    /// Reads the keys of these topics as JSON without a schema id.
+    #[doc(hidden)]
+    pub fn with_unframed_keys(self, unframed_keys: BTreeSet<String>) -> Self {
+        Self { unframed_keys, ..self }
+    }
+
+    /// Whether the keys of a topic are read as JSON without a schema id.
+    #[doc(hidden)]
+    pub fn reads_unframed_keys(&self, topic: &str) -> bool {
+        self.deserializers.key == Deserializer::Auto && self.unframed_keys.contains(topic)
     }
 
     /// The deserializers that override the types of records.

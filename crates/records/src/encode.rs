@@ -92,7 +92,8 @@ impl Encoder {
     }
 
     /// Serializes a key. Avro and Protobuf get the bytes that generated services write, so that equal keys have the
-    /// same partition. JSON is written as given, because its generated type depends on the manifest.
+    /// same partition. JSON is written as given, because its generated type depends on the manifest. Without
+    /// framing, it has the escapes of Kafka Connect.
     ///
     /// # Errors
     ///
@@ -101,6 +102,11 @@ impl Encoder {
         let (schema, payload) = match &self.serializer {
             Serializer::Avro { id, codec } => (*id, avro::write_key(codec, key)?),
             Serializer::Protobuf { id, document, message } => (*id, protobuf::write_key(document, message, key)?),
+            Serializer::Json { id: None, .. } => {
+                let mut bytes = self.write(key)?;
+                codec::internal::escape_like_connect(&mut bytes, 0);
+                return Ok(bytes);
+            }
             Serializer::Plain(_) | Serializer::Json { .. } => return self.write(key),
         };
         Ok(Frame { schema, payload: &payload }.bytes())

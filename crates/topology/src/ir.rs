@@ -23,6 +23,7 @@ pub(crate) mod name_lock;
 mod subjects;
 mod key_version;
 mod framing;
+mod plain_keys;
 mod failure;
 mod internal;
 mod service;

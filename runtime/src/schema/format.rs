@@ -5,6 +5,8 @@
 //! the body. [`PlainJson`] and the formats without a schema match Kafka's built-in serializers. The set is closed, because
 //! generated code needs no other format.
 
+mod plain_key;
+
 use std::borrow::Borrow;
 use std::marker::PhantomData;
 
@@ -12,6 +14,8 @@ use topology_codec::{Contract, Event};
 
 use super::spare::Spare;
 use super::topic_schemas::{SideSchemas, Undecodable};
+
+pub use plain_key::{ExactKey, PlainKey};
 
 /// A serialization format for keys or values. Only the markers in this module implement it.
 pub trait Format: private::Sealed + 'static {

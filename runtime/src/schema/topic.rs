@@ -3,7 +3,9 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use super::format::{Format, Unused};
+use topology_codec::Event;
+
+use super::format::{ExactKey, Format, Unused};
 use super::key_version::KeyVersion;
 use super::prefix;
 
@@ -111,6 +113,15 @@ impl<K: Format, V: Format> Topic<K, V> {
     /// The same topic for a reader that does not use the keys, and so accepts null keys.
     #[must_use]
     pub const fn without_keys(self) -> Topic<Unused<K>, V> {
+        self.with_formats()
+    }
+
+    /// The same topic of plain JSON keys, for a reader that relies on their partitions.
+    #[must_use]
+    pub const fn with_exact_keys(self) -> Topic<ExactKey<K::Value>, V>
+    where
+        K::Value: Event,
+    {
         self.with_formats()
     }
 

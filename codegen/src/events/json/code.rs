@@ -17,7 +17,7 @@ use crate::events::{doc, symbols};
 impl Json {
     pub(super) fn module(&self, module: &str) -> syn::File {
         let inside = self.types.definitions().iter().enumerate().filter(|(_, definition)| definition.module == module);
-        let types = inside.map(|(id, definition)| self.definition(id, definition));
+        let types = inside.map(|(id, definition)| self.alias(id).unwrap_or_else(|| self.definition(id, definition)));
         let title = format!(" The types of `{}`.", module.replace("r#", ""));
         parse_quote! {
             #![doc = #title]

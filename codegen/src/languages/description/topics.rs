@@ -119,7 +119,7 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         Payload::Int => Codec::Int,
         Payload::Long => Codec::Long,
         // `Codec` is released, so `plain_json` has the schema.
-        Payload::Schema(_) if topic.is_unframed(side) => Codec::String,
+        Payload::Schema(_) if topology.is_unframed(topic, side) => Codec::String,
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();
             for id in topology.schemas_of(payload) {

@@ -1,6 +1,6 @@
 //! Generates the class `Topics`, with a constant for each topic, and the class `Schemas` behind it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::model::{Body, Branch, Class, Model, Union};
 use super::packages::Claim;
@@ -9,6 +9,7 @@ use super::source::{Source, is_nullable, nullable, reference, simple_name};
 use super::syntax::{comment, javadoc, list, literal, paragraphs};
 use super::{names, runtime};
 use crate::file::File;
+use crate::languages::description::plain_json::PlainSchemas;
 use crate::languages::description::{Alternative, Binding, Codec, Description};
 
 const CHOICE: &str = "
@@ -54,7 +55,7 @@ impl<'d> Topics<'d> {
     pub(super) fn new(
         description: &'d Description<'d>,
         key_versions: &[Option<u32>],
-        plain_json: &BTreeMap<String, usize>,
+        plain_json: &PlainSchemas,
         model: &mut Model<'d>,
         types: Vec<SchemaType<'d>>,
     ) -> Self {
@@ -65,8 +66,11 @@ impl<'d> Topics<'d> {
         for (((binding, &key_version), constant), method) in
             description.topics.iter().zip(key_versions).zip(constants).zip(methods)
         {
-            let key = this.side(model, &binding.key, binding, &format!("{method}Key"));
-            let mut value = match plain_json.get(binding.name) {
+            let key = match plain_json.keys.get(binding.name) {
+                Some(schema) => this.plain_json(model, *schema),
+                None => this.side(model, &binding.key, binding, &format!("{method}Key")),
+            };
+            let mut value = match plain_json.values.get(binding.name) {
                 Some(schema) => this.plain_json(model, *schema),
                 None => this.side(model, &binding.value, binding, &method),
             };

@@ -31,7 +31,7 @@ pub(super) struct Names<'d> {
     /// For each topic, the part of method names that follows `on_` or `send_`.
     topics: Vec<String>,
     /// The index of the schema of each topic with typed plain JSON.
-    pub(super) plain_json: BTreeMap<String, usize>,
+    pub(super) plain_json: plain_json::PlainSchemas,
     /// The module of each service.
     pub(super) services: Vec<String>,
 }

@@ -14,8 +14,11 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
     for (index, key_version) in key_versions.iter().enumerate() {
         let (topic, name) = names.topic(index);
         let mut arguments = vec![string(topic.name)];
-        arguments.push(format!("key={}", format(names, &topic.key)));
-        arguments.push(match names.plain_json.get(topic.name) {
+        arguments.push(match names.plain_json.keys.get(topic.name) {
+            Some(schema) => format!("key=_schemas.{}", names.schemas[*schema]),
+            None => format!("key={}", format(names, &topic.key)),
+        });
+        arguments.push(match names.plain_json.values.get(topic.name) {
             Some(schema) => format!("value=_schemas.{}", names.schemas[*schema]),
             None => format!("value={}", format(names, &topic.value)),
         });
@@ -33,7 +36,8 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
 }
 
 pub(super) fn has_schema(names: &Names<'_>, topic: &Binding<'_>) -> bool {
-    names.plain_json.contains_key(topic.name)
+    names.plain_json.keys.contains_key(topic.name)
+        || names.plain_json.values.contains_key(topic.name)
         || [&topic.key, &topic.value].into_iter().any(|codec| matches!(codec, Codec::Registered { .. }))
 }
 
@@ -48,12 +52,13 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
             alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
         }
     };
-    let mut values = match names.plain_json.get(topic.name) {
+    let of_side = |plain: &BTreeMap<String, usize>, codec: &Codec| match plain.get(topic.name) {
         Some(schema) => vec![root_type(names, &names.description.schemas[*schema])],
-        None => alternatives(&topic.value),
+        None => alternatives(codec),
     };
+    let mut values = of_side(&names.plain_json.values, &topic.value);
     values.extend(topic.tombstones.then(|| "None".to_owned()));
-    (union(alternatives(&topic.key)), union(values))
+    (union(of_side(&names.plain_json.keys, &topic.key)), union(values))
 }
 
 fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {

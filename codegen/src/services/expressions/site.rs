@@ -10,7 +10,7 @@ use crate::services::aggregate::{AggregateResult, Target};
 use crate::services::context;
 use crate::services::fields::{self, Field};
 use crate::services::names::{Names, StageNames};
-use crate::services::syntax::is_inferred;
+use crate::services::syntax::{ends_in_call, is_inferred};
 
 /// An expression of a flow, with its generated function, inputs and result.
 pub(crate) struct Site<'a> {
@@ -135,7 +135,8 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
                 ExpressionRole::Peek => of_stage(ReturnKind::Effect, "peek"),
                 ExpressionRole::FlatMap { into } => of_stage(ReturnKind::Values(into.value), "flat map"),
                 ExpressionRole::Key { into } => {
-                    let kind = if may_be_null(expression, into.value) { ReturnKind::Key } else { ReturnKind::Value };
+                    let kind =
+                        if may_be_null(names, expression, into.value) { ReturnKind::Key } else { ReturnKind::Value };
                     of_stage(kind(into.value), "key")
                 }
                 ExpressionRole::ForeignKey => {
@@ -163,7 +164,11 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
 }
 
 /// Whether the function of a `key_by` expression returns a `Nullable` instead of the key record itself.
-pub(in crate::services) fn may_be_null(key: &Expression, into: Payload) -> bool {
+pub(in crate::services) fn may_be_null(names: &Names<'_>, key: &Expression, into: Payload) -> bool {
+    if names.topology.is_plain_key(into) {
+        // The value of a property converts to such a key, as in `customer_id.unwrap_or(0)`.
+        return !ends_in_call(&parsed(key), &["into", "default"]);
+    }
     !matches!(into, Payload::Schema(_)) || !is_inferred(&parsed(key))
 }
 

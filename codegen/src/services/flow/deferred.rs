@@ -110,7 +110,7 @@ impl Flow<'_> {
                 },
             )
         };
-        let (key, stage) = (self.names.format(self.processor.flow[index].key), Literal::usize_unsuffixed(index));
+        let (key, stage) = (self.names.key_format(self.processor.flow[index].key), Literal::usize_unsuffixed(index));
         quote!(output.defer::<#key, _, _>((#stage, key, time), state, #previous, #emit))
     }
 }

@@ -34,7 +34,7 @@ impl Flow<'_> {
 
     fn subscribe(&self, index: usize, from: StageId, join: &Join) -> TokenStream {
         let [_, left_key] = self.reference_keys(StageId(index));
-        let (left_key, foreign_key) = (self.names.format(left_key), self.foreign_key(index, from));
+        let (left_key, foreign_key) = (self.names.key_format(left_key), self.foreign_key(index, from));
         let both = self.stages.pair(index);
         let subscriptions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, forward) = (self.stages.stage(index), self.forward_change(index, &quote!(key)));
@@ -97,7 +97,7 @@ impl Flow<'_> {
         let (row, both) = (self.look_up_row(from, &quote!(i64::MAX)), self.stages.pair(index));
         let (store, forward) = (self.stages.stage(index), self.forward_change(index, &quote!(key)));
         let [right_key, _] = self.reference_keys(StageId(index));
-        let (right_key, foreign_key) = (self.names.format(right_key), self.foreign_key(index, from));
+        let (right_key, foreign_key) = (self.names.key_format(right_key), self.foreign_key(index, from));
         let body = quote! {
             let row = #row;
             // Ignore a stale response: a row whose foreign key has changed has sent a new subscription.

@@ -32,7 +32,7 @@ impl Flow<'_> {
     fn new_key(&self, index: usize, from: StageId) -> NewKey {
         let stage = &self.processor.flow[index];
         match &stage.operation {
-            Operation::KeyBy { key, .. } if !matches!(key, Mapping::Expression(key) if may_be_null(key, stage.key)) => {
+            Operation::KeyBy { key, .. } if !matches!(key, Mapping::Expression(key) if may_be_null(self.names, key, stage.key)) => {
                 NewKey::Required(self.mapped(index, key, stage.key, &self.arguments(index, from)))
             }
             _ => NewKey::Optional(self.nullable_key(stage.key, &self.call_expression(index, from))),
@@ -77,7 +77,7 @@ impl Flow<'_> {
             (Payload::Int | Payload::Long, Payload::String) => Some(quote!(key.to_string())),
             (Payload::String, Payload::Bytes) => Some(quote!(key.as_bytes().to_vec())),
             (Payload::Nothing, _) => None,
-            (before, after) => (before == after).then(|| quote!(key.to_owned())),
+            (before, after) => self.names.topology.is_same_key(before, after).then(|| quote!(key.to_owned())),
         }
     }
 

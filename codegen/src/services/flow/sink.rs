@@ -144,7 +144,7 @@ impl SendCall {
         };
         Self {
             constant: names.constant(topic),
-            key_format: names.format(node.key.value),
+            key_format: names.key_format(node.key.value),
             value_format: names.value_format(node),
             key: argument("key", key, node.key.value),
             event: argument("event", value, node.value.value),

@@ -107,7 +107,7 @@ impl Flow<'_> {
             quote!(.with_key_source(#name, #subject) #version)
         });
         let (key, value, row) =
-            (self.names.format(topic.key), self.names.format(topic.value), self.store_value_type(topic.value));
+            (self.names.key_format(topic.key), self.names.format(topic.value), self.store_value_type(topic.value));
         let (stage, plain) = (topic.role.stage(), |value: TokenStream| quote!(format::Plain<#value>));
         let (is_table, is_framed) =
             (self.gives[stage.0] != Gives::Records, self.names.topology.frames_rows(self.processor));
@@ -213,7 +213,7 @@ impl Flow<'_> {
         for topic in topics.iter().filter(|topic| part.has(topic.role, self.processor)) {
             let FlowRole::References(stage) = topic.role else { continue };
             let (store, changelog) = (self.stages.references(stage.0), topic.name.as_str());
-            let [right_key, left_key] = self.reference_keys(stage).map(|key| self.names.format(key));
+            let [right_key, left_key] = self.reference_keys(stage).map(|key| self.names.key_format(key));
             // The foreign-key index must be rebuilt when the `on` expression changes.
             let on = match &self.processor.stage(stage).operation {
                 Operation::Join(Join { on: Some(on), .. }) => on.words(),
@@ -315,7 +315,7 @@ impl Flow<'_> {
     /// The type of a stage's state store, and an expression that creates an empty store.
     fn store(&self, id: StageId) -> Option<(TokenStream, TokenStream)> {
         let stage = self.processor.stage(id);
-        let (key, value) = (self.names.format(stage.key), self.store_value_type(stage.value));
+        let (key, value) = (self.names.key_format(stage.key), self.store_value_type(stage.value));
         let fingerprint = Literal::u32_unsuffixed(self.fingerprint(id)?);
         Some(match &stage.operation {
             Operation::Table { history: Some(history), .. } => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{FlowRole, Input, Operation, StageId, TopicId};
+use topology::ir::{FlowRole, Input, Operation, Part, StageId, TopicId};
 
 use super::Flow;
 
@@ -49,11 +49,21 @@ impl Flow<'_> {
         flows.into_values().chain(parts).chain(self.event_time()).collect()
     }
 
-    /// A topic as its source stages read it: without decoding the keys, if they are unused.
+    /// A topic as its source stages read it: without decoding the keys if they are unused, and with a check of plain
+    /// JSON keys that must meet those of another topic.
     pub(super) fn source_topic(&self, topic: TopicId, sources: &[StageId]) -> TokenStream {
         let (constant, key) = (self.names.constant(topic), self.names.topology[topic].key.value);
         let is_unused = sources.iter().any(|source| self.processor.stage(*source).key != key);
-        if is_unused { quote!(topics::#constant.without_keys()) } else { quote!(topics::#constant) }
+        let is_joined = |part: &Part| {
+            part.inputs.len() > 1 && part.has_state(self.processor) && sources.iter().any(|it| part.stages.contains(it))
+        };
+        if is_unused {
+            quote!(topics::#constant.without_keys())
+        } else if self.names.topology.is_plain_key(key) && self.parts.iter().any(is_joined) {
+            quote!(topics::#constant.with_exact_keys())
+        } else {
+            quote!(topics::#constant)
+        }
     }
 
     /// Registers the event topic of an event-sourced aggregate, and the function that applies its events.

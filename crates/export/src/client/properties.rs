@@ -71,8 +71,8 @@ impl ClientSettings<'_> {
             notes.push(format!("Give each instance its own transactional.id that starts with {prefix}"));
         }
         for topic in self.topics() {
-            if topic.is_unframed(Side::Value) {
-                notes.push(format!("A value of {} is plain JSON, without a schema id.", topic.name));
+            for side in [Side::Key, Side::Value].into_iter().filter(|side| self.topology.is_unframed(topic, *side)) {
+                notes.push(format!("A {} of {} is plain JSON, without a schema id.", side.as_str(), topic.name));
             }
             for side in [Side::Key, Side::Value] {
                 let subjects = self.subjects(topic, side).into_iter();

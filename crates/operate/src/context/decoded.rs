@@ -61,6 +61,14 @@ impl Decoded {
 }
 
 impl ClusterContext {
+    /// A decoder that knows which topics have plain JSON keys.
+    pub(crate) fn decoder<S: Schemas>(&self, schemas: S) -> Decoder<S> {
+        let topics = self.topology().into_iter().flat_map(|topology| {
+            topology.existing_topics().filter(move |topic| topology.is_unframed(topic, Side::Key))
+        });
+        Decoder::new(schemas).with_unframed_keys(topics.map(|topic| topic.name.to_string()).collect())
+    }
+
     /// What the manifest declares about a record. A dead letter has the types of its original topic.
     pub(crate) fn types<'r>(&self, record: &'r Record) -> RecordTypes<'r> {
         let (origin, own) = (self.origin(record), self.declared(&record.place.topic));

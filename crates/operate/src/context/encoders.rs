@@ -89,9 +89,10 @@ impl Encoders {
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
             return Ok(Self::of(vec![choice]));
         };
-        if let Some(topology) = context.topology().filter(|_| declared.is_unframed(side)) {
-            return Self::declared(topology, declared, side, &BTreeMap::new())
-                .map_err(|error| Failure::findings(format!("cannot encode the values of `{topic}`")).because(&error));
+        if let Some(topology) = context.topology().filter(|topology| topology.is_unframed(declared, side)) {
+            return Self::declared(topology, declared, side, &BTreeMap::new()).map_err(|error| {
+                Failure::findings(format!("cannot encode the {}s of `{topic}`", side.as_str())).because(&error)
+            });
         }
         let subjects = context.topology().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
         if subjects.is_empty() {
@@ -136,7 +137,7 @@ impl Encoders {
             let document = Document::clone(&topology[schema].document);
             let encoder =
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
-            let encoder = if topic.is_unframed(side) { encoder.without_framing() } else { encoder };
+            let encoder = if topology.is_unframed(topic, side) { encoder.without_framing() } else { encoder };
             Ok(Choice {
                 subject,
                 name: simple_name(topology, schema),

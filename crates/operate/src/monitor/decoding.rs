@@ -45,7 +45,7 @@ impl<'a> RecordDecoder<'a> {
             LenientSchemas { registry: RegistrySchemas::of(&connection)?, problem: Arc::clone(&registry_problem) };
         Ok(Self {
             context,
-            decoder: Decoder::new(schemas),
+            decoder: context.decoder(schemas),
             versions: SchemaVersions::new(&connection),
             registry_problem,
         })
@@ -110,7 +110,8 @@ impl<'a> RecordDecoder<'a> {
         let (types, chosen) = (self.types(record), self.decoder.deserializers());
         let is_json = types.is_unframed && chosen.value == Deserializer::Auto;
         let of_value = if is_json { Deserializer::Json } else { chosen.value };
-        let sides = [("key", chosen.key, types.key, &record.key), ("value", of_value, types.value, &record.value)];
+        let of_key = if self.decoder.reads_unframed_keys(types.topic) { Deserializer::Json } else { chosen.key };
+        let sides = [("key", of_key, types.key, &record.key), ("value", of_value, types.value, &record.value)];
         for (side, deserializer, payload, bytes) in sides {
             let is_shown = !document[side].is_null();
             let (Some(unreadable), Some(bytes)) = (document.pointer_mut(&format!("/unreadable/{side}")), bytes) else {

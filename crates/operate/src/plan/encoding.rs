@@ -129,8 +129,8 @@ impl Candidate<'_> {
         let Self { topic, side, source } = self;
         let Some(records) = shallow.get(source) else { return false };
         // The registry cannot reveal a change to these formats.
-        let needs_records =
-            topic.is_unframed(side) || matches!(topic.payload(side).value, Payload::Int | Payload::Long);
+        let needs_records = comparison.topology.is_unframed(topic, side)
+            || matches!(topic.payload(side).value, Payload::Int | Payload::Long);
         let lacks_keys = side == Side::Key
             && topic.key.value != Payload::Nothing
             && records.last().is_some_and(|record| record.payload(side).is_none());
@@ -149,7 +149,10 @@ impl Candidate<'_> {
 
     /// How many keys have each schema id, if they differ although the key has one schema.
     fn mixed_keys(self, comparison: &EncodingComparison<'_>, records: &[RecordOutline]) -> Option<String> {
-        if self.side != Side::Key || !matches!(self.topic.key.value, Payload::Schema(_)) {
+        if self.side != Side::Key
+            || !matches!(self.topic.key.value, Payload::Schema(_))
+            || comparison.topology.is_unframed(self.topic, Side::Key)
+        {
             return None;
         }
         let mut counts: BTreeMap<Option<u32>, usize> = BTreeMap::new();

@@ -77,7 +77,7 @@ impl TopicCodecs {
                     Ok::<_, Failure>(Codec {
                         encoders,
                         payload: context::payload(topic, side),
-                        is_unframed: topic.is_unframed(side),
+                        is_unframed: topology.is_unframed(topic, side),
                     })
                 };
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));

@@ -167,7 +167,7 @@ impl<'a> TopicScan<'a> {
         let Self { context, mut reader, runtime, extent, deserializers } = self;
         let filter = filter.cloned().map(RecordFilter::new);
         progress.tally = filter.as_ref().map(RecordFilter::tally).unwrap_or_default();
-        let decoder = Decoder::new(context.schemas()?).with_deserializers(deserializers);
+        let decoder = context.decoder(context.schemas()?).with_deserializers(deserializers);
         let mut matcher = Matcher { context, decoder, filter, limit: limit.unwrap_or(u64::MAX), progress, each };
         let result = runtime.block_on(interrupt::until_signal(async {
             if matcher.read(&mut reader, extent).await?.is_continue() {

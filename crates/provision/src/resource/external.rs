@@ -167,7 +167,7 @@ impl Desired {
 
 pub(super) fn subject_names(topology: &Topology, topic: &Topic) -> BTreeSet<String> {
     let of_side = |side| {
-        let schemas = topology.named(topic, side).into_iter().filter(move |_| !topic.is_unframed(side));
+        let schemas = topology.named(topic, side).into_iter().filter(move |_| !topology.is_unframed(topic, side));
         schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
     };
     [Side::Key, Side::Value].into_iter().flat_map(of_side).collect()

@@ -105,6 +105,9 @@ impl Reading {
 impl<S: Schemas> Decoder<S> {
     pub(crate) fn key_reading(&mut self, record: &Record, types: RecordTypes<'_>) -> Result<Reading, S::Error> {
         let Some(bytes) = &record.key else { return Ok(Reading::null(types.requires_key)) };
+        if self.reads_unframed_keys(types.topic) {
+            return Ok(Reading::unframed(bytes));
+        }
         self.part_reading(record, types.key, Slot::Key(types.topic), bytes)
     }
 

@@ -6,7 +6,7 @@
 
 use std::mem::discriminant;
 
-use super::state::described;
+use super::state::{described, described_key};
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Gives, Processor, Service, Stage, Topology};
 use crate::name::StageName;
@@ -116,7 +116,7 @@ impl<'t> Flow<'t> {
             _ => None,
         };
         let are_records = self.processor.gives()[topic.role.stage().0] == Gives::Records;
-        (described(self.topology, topic.key), value.map(|value| described(self.topology, value)), are_records)
+        (described_key(self.topology, topic.key), value.map(|value| described(self.topology, value)), are_records)
     }
 
     /// Scores how likely `topic` is to replace `earlier`: the number of neighbours (inputs and readers) that their

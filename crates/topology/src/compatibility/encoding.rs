@@ -111,11 +111,20 @@ fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -
         let is_changed = now.external.is_some() && now.key.value != before.key.value;
         return is_changed.then_some(("the keys had another format", REVERT));
     }
+    let is_plain = new.is_unframed(now, Side::Key);
+    if is_plain != old.is_unframed(before, Side::Key) {
+        return now.external.map(|_| ("the keys had another framing", REVERT));
+    }
     let all_remain = |is_same: &dyn Fn(SchemaId, SchemaId) -> bool| {
         let remains =
             |then: SchemaId| schemas.iter().any(|&id| message(&new[id]) == message(&old[then]) && is_same(id, then));
         earlier.iter().copied().all(remains)
     };
+    if is_plain {
+        let is_same = new.key_columns(now.key.value).is_some_and(|it| old.key_columns(before.key.value) == Some(it))
+            || all_remain(&|id, then| encodes_like(&new[id], &old[then].document));
+        return (!is_same).then_some(("the keys had other properties, or another order of them", REVERT));
+    }
     let has_same_ids = all_remain(&|id, then| {
         registration(new, Payload::Schema(id)) == registration(old, Payload::Schema(then))
             && are_same_references(&key_references((new, now), id), &key_references((old, before), then))

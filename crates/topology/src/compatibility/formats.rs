@@ -14,13 +14,15 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         // A renamed topic is compared too, because `was` copies the records without converting them.
         let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;
         let (before, now) = (previous.payload(side).value, topic.payload(side));
-        let is_reframed = previous.is_unframed(side) != topic.is_unframed(side);
-        let format = match before {
+        let is_reframed = old.is_unframed(previous, side) != new.is_unframed(topic, side);
+        let format: &str = match before {
             Payload::String => "string",
             Payload::Int => "int",
             Payload::Long => "long",
-            Payload::Schema(_) if previous.is_unframed(side) && is_reframed => "framing: none",
-            Payload::Schema(_) | Payload::OneOf(_) if is_reframed => "framing: confluent",
+            Payload::Schema(_) if old.is_unframed(previous, side) && is_reframed => {
+                &format!("{}: none", side.framing_key())
+            }
+            Payload::Schema(_) | Payload::OneOf(_) if is_reframed => &format!("{}: confluent", side.framing_key()),
             Payload::Nothing | Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_) => return None,
         };
         let message = format!("the {} format of topic `{}` has changed", side.as_str(), topic.name);

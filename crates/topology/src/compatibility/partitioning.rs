@@ -46,7 +46,7 @@ fn keyed(topology: &Topology) -> Vec<Keyed<'_>> {
             let of_part = || topics.iter().filter(|topic| part.has(topic.role, processor));
             let stores = of_part().filter(|topic| matches!(topic.role, FlowRole::Changelog(_)));
             let mut stores: Vec<_> = stores.map(|topic| (processor.stage(topic.role.stage()), &topic.name)).collect();
-            stores.retain(|(stage, _)| !topology.schemas_of(stage.key).is_empty());
+            stores.retain(|(stage, _)| !topology.schemas_of(stage.key).is_empty() && !topology.is_plain_key(stage.key));
             while let Some(&(stage, _)) = stores.first() {
                 let alike = stores.extract_if(.., |(other, _)| other.key == stage.key);
                 all.push(Keyed {

@@ -299,7 +299,7 @@ impl StatefulStage<'_> {
         {
             return Some(("a different schema", REFUSES_TO_START));
         }
-        if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
+        if described_key(self.topology, self.stage.key) != described_key(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
         {
             return Some((
@@ -424,6 +424,14 @@ pub(super) fn described(topology: &Topology, payload: Payload) -> String {
         None => topology.record_name(schema).unwrap_or_default() + " ",
     });
     described.collect()
+}
+
+/// Like [`described`], for a key. Its framing decides its partition, and plain JSON does not depend on the record name.
+pub(super) fn described_key(topology: &Topology, key: Payload) -> String {
+    if !topology.is_plain_key(key) {
+        return described(topology, key);
+    }
+    format!("plain {}", topology.key_columns(key).unwrap_or_else(|| described(topology, key)))
 }
 
 /// The types of the values that a stage stores as complete records, rather than in accumulators.

@@ -54,7 +54,7 @@ pub(crate) enum Cleanup {
     Compact,
 }
 
-/// The `framing` of a topic's values.
+/// The framing of a topic's keys or values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Framing {
     Confluent,

@@ -212,7 +212,8 @@ impl Topology {
         let Some(processor) = service.processor() else { return Vec::new() };
         let follows_declared =
             |part: &Part| part.has(topic.role, processor) && !self.sources_keyed_by(part, topic.key).is_empty();
-        if self.schemas_of(topic.key).is_empty() || processor.parts().iter().any(follows_declared) {
+        let has_ids = !self.schemas_of(topic.key).is_empty() && !self.is_plain_key(topic.key);
+        if !has_ids || processor.parts().iter().any(follows_declared) {
             return Vec::new();
         }
         let group = &processor.reading.group;

@@ -57,14 +57,16 @@ impl Topology {
     /// No environment may be selected.
     pub fn pinned_source(&self, service: &Service, topic: &FlowTopic) -> Option<&Topic> {
         let processor = service.processor()?;
-        let is_pinned = |source: &Topic| {
-            let mut environments = self.extensions.environments.values();
-            self.key_version(source).is_some()
-                || environments.any(|environment| environment.key_versions.contains_key(source.name.as_str()))
-        };
         let parts = processor.parts().into_iter().filter(|part| part.has(topic.role, processor));
         let mut sources = parts.flat_map(|part| self.sources_keyed_by(&part, topic.key));
-        sources.find(|source| source.key.value == topic.key && is_pinned(source))
+        sources.find(|source| source.key.value == topic.key && self.has_key_version_anywhere(source))
+    }
+
+    /// Whether a topic has a `key_version` in any environment. No environment may be selected.
+    pub(crate) fn has_key_version_anywhere(&self, topic: &Topic) -> bool {
+        let mut environments = self.extensions.environments.values();
+        self.key_version(topic).is_some()
+            || environments.any(|environment| environment.key_versions.contains_key(topic.name.as_str()))
     }
 
     /// The variable that passes the selected environment's overrides of `key_version` to a service, if there are any.

@@ -293,8 +293,11 @@ impl Groups {
 }
 
 impl FlowTopic {
-    /// The schemas of one side, each with the name of its subject.
+    /// The schemas of one side, each with the name of its subject. Plain JSON keys have none.
     pub fn subjects(&self, topology: &Topology, side: Side) -> Vec<(SchemaId, String)> {
+        if side == Side::Key && topology.is_plain_key(self.key) {
+            return Vec::new();
+        }
         let payload = if side == Side::Key { self.key } else { self.value };
         let schemas = topology.schemas_of(payload);
         let is_only = schemas.len() == 1;

@@ -42,7 +42,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for stage in &processor.flow {
             findings.extend(match &stage.operation {
                 Operation::Aggregate(aggregate) if stage.is_cogroup() => {
-                    let finding = table(processor, stage, &gives).or_else(|| keys(processor, stage));
+                    let finding = table(processor, stage, &gives).or_else(|| keys(topology, processor, stage));
                     finding.or_else(|| unused(processor, stage, aggregate))
                 }
                 Operation::Late => late(processor, stage),
@@ -65,8 +65,8 @@ fn table(processor: &Processor, stage: &Stage, gives: &[Gives]) -> Option<Diagno
     )
 }
 
-fn keys(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
-    let other = stage.inputs.iter().find(|input| processor.stage(input.value).key != stage.key)?;
+fn keys(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
+    let other = stage.inputs.iter().find(|input| !topology.is_same_key(processor.stage(input.value).key, stage.key))?;
     Some(
         COGROUP
             .finding(format!("inputs of the cogroup `{}` have different key types", stage.name))

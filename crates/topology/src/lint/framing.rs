@@ -1,18 +1,19 @@
-//! Checks topics with `framing: none`, whose values have no schema id.
+//! Checks topics with `framing: none` or `key_framing: none`, whose values or keys have no schema id.
 
 use schema::Format;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Payload, Service, ServiceKind, Topic, Topology};
+use crate::ir::{Payload, Service, ServiceKind, Side, Topic, Topology};
 use crate::rule::Rule;
 use crate::source::Location;
 
 const NEEDS_FRAMING: Rule = Rule {
     code: "topic::needs-framing",
     severity: Severity::Error,
-    summary: "`framing: none` on a topic whose values are not those of one JSON Schema, or whose users need schema ids.",
+    summary: "Plain JSON for keys or values that do not have one JSON Schema, or whose users need schema ids.",
     why: "Only JSON can be read without the writer's schema, and only the schema id tells several schemas apart. \
-          Broker-side validation, aggregates and outboxes need the id too.",
+          Broker-side validation, aggregates and outboxes need the id too. A key schema has one framing in all \
+          topics, because the id decides the partition.",
     example: "\
 schemas: { order: schemas/order.avsc }
 topics: { orders: { key: string, value: order, framing: none } }
@@ -29,13 +30,19 @@ consumers: { log: { topics: [notes] } }
 
 pub(super) const RULES: &[Rule] = &[NEEDS_FRAMING];
 
+const SIDES: [Side; 2] = [Side::Value, Side::Key];
+
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    findings.extend(topology.topics.iter().filter_map(|topic| declaration(topology, topic)));
+    for topic in &topology.topics {
+        findings.extend(SIDES.into_iter().filter_map(|side| declaration(topology, topic, side)));
+        findings.extend(mixed_keys(topology, topic));
+    }
     for service in &topology.services {
         let Some(what) = needs_schema_ids(service) else { continue };
         for used in service.reads().chain(service.writes()) {
             let topic = &topology[used.value];
-            let Some(framing) = topic.unframed else { continue };
+            let unframed = |side| Some((side, topology.unframed(topic, side)?));
+            let Some(framing) = SIDES.into_iter().find_map(unframed) else { continue };
             let message = format!("{} `{}` cannot use topic `{}`", service.noun(), service.name, topic.name);
             findings.push(
                 finding(message, (used.location, &format!("{what} needs schema ids")), framing)
@@ -45,20 +52,49 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-fn declaration(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
-    let (framing, name) = (topic.unframed?, &topic.name);
-    if !matches!(topic.value.value, Payload::Schema(schema) if topology[schema].format() == Format::Json) {
-        let message = format!("`framing: none` does not apply to the values of topic `{name}`");
+fn declaration(topology: &Topology, topic: &Topic, side: Side) -> Option<Diagnostic> {
+    let framing = (side, topology.unframed(topic, side)?);
+    let name = &topic.name;
+    let setting = side.framing_key();
+    let noun = side.as_str();
+    let payload = topic.payload(side);
+    if !is_json(topology, payload.value) {
+        let message = format!("`{setting}: none` does not apply to the {noun}s of topic `{name}`");
         return Some(
-            finding(message, (topic.value.location, "not a single JSON Schema"), framing)
-                .help("remove `framing`, or describe the values with one JSON Schema"),
+            finding(message, (payload.location, "not a single JSON Schema"), framing)
+                .help(format!("remove `{setting}`, or describe the {noun}s with one JSON Schema")),
         );
     }
-    let message = format!("brokers cannot validate the values of topic `{name}`");
-    Some(finding(message, (topic.validate?, "this checks schema ids"), framing).help("remove `validate` or `framing`"))
+    if side == Side::Key && topology.has_key_version_anywhere(topic) {
+        let message = format!("`key_version` does not apply to the keys of topic `{name}`");
+        return Some(finding(message, (topic.declared, "it pins a schema id"), framing).help("remove `key_version`"));
+    }
+    let message = format!("brokers cannot validate the {noun}s of topic `{name}`");
+    let help = format!("remove `validate` or `{setting}`");
+    Some(finding(message, (topic.validate?, "this checks schema ids"), framing).help(help))
 }
 
-/// The reason why a service reads or writes only values with a schema id.
+/// Reports a topic that adds a schema id to keys which are plain JSON in another topic.
+fn mixed_keys(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
+    if topology.is_unframed(topic, Side::Key) {
+        return None;
+    }
+    let keys = topology.schemas_of(topic.key.value).into_iter().map(Payload::Schema);
+    let plain = keys.filter(|key| is_json(topology, *key)).find_map(|key| topology.topic_with_plain_key(key))?;
+    let framing = (Side::Key, topology.unframed(plain, Side::Key)?);
+    let message = format!("topics `{}` and `{}` have one key schema, but different framings", topic.name, plain.name);
+    Some(
+        finding(message, (topic.key.location, "these keys start with a schema id"), framing)
+            .note("Equal keys would be in different partitions, where a join does not find them.")
+            .help(format!("add `key_framing: none` to topic `{}`, or give it its own schema file", topic.name)),
+    )
+}
+
+fn is_json(topology: &Topology, payload: Payload) -> bool {
+    matches!(payload, Payload::Schema(schema) if topology[schema].format() == Format::Json)
+}
+
+/// The reason why a service reads or writes only records with schema ids.
 fn needs_schema_ids(service: &Service) -> Option<&'static str> {
     match &service.kind {
         ServiceKind::Producer(producer) if producer.outbox.is_some() => Some("an outbox"),
@@ -66,6 +102,7 @@ fn needs_schema_ids(service: &Service) -> Option<&'static str> {
     }
 }
 
-fn finding(message: String, (location, label): (Location, &str), framing: Location) -> Diagnostic {
-    NEEDS_FRAMING.finding(message).label(location, label.to_owned()).label(framing, "the values have no schema id")
+fn finding(message: String, (location, label): (Location, &str), (side, framing): (Side, Location)) -> Diagnostic {
+    let finding = NEEDS_FRAMING.finding(message).label(location, label.to_owned());
+    finding.label(framing, format!("the {}s have no schema id", side.as_str()))
 }

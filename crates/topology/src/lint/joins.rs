@@ -163,7 +163,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let finding = groups(stage, sides).or_else(|| reference(stage, join, sides));
             let finding =
                 finding.or_else(|| time(stage, join, sides)).or_else(|| grace(processor, stage, join, &modes));
-            findings.extend(finding.or_else(|| keys(stage, left, right).filter(|_| join.on.is_none())));
+            findings.extend(finding.or_else(|| keys(topology, stage, left, right).filter(|_| join.on.is_none())));
         }
         if processor.flow.iter().any(|stage| stage.operation.needs_keys()) {
             findings.extend(processor.parts().iter().filter_map(|part| partitions(topology, processor, part)));
@@ -279,15 +279,22 @@ fn grace(processor: &Processor, stage: &Stage, join: &Join, modes: &[ChangelogMo
     )
 }
 
-fn keys(stage: &Stage, left: &Stage, right: &Stage) -> Option<Diagnostic> {
+fn keys(topology: &Topology, stage: &Stage, left: &Stage, right: &Stage) -> Option<Diagnostic> {
     let is_keyless = left.key == Payload::Nothing;
-    (left.key != right.key || is_keyless).then(|| {
+    (!topology.is_same_key(left.key, right.key) || is_keyless).then(|| {
+        let help = match right.key {
+            Payload::Schema(key) if topology.is_plain_key(right.key) => format!(
+                "name the foreign key of a table with `on`, or give a stream a `key_by` with `into: {}`",
+                topology[key].name
+            ),
+            _ => "add a `key_by` before the join so that both inputs have the same key type".to_owned(),
+        };
         let what = if is_keyless { "have no keys" } else { "have different key types" };
         KEYS.finding(format!("cannot join stages `{}` and `{}`: they {what}", left.name, right.name))
             .label(stage.declared, "the join")
             .label(left.declared, "the left input")
             .label(right.declared, "the right input")
-            .help("add a `key_by` before the join so that both inputs have the same key type")
+            .help(help)
     })
 }
 

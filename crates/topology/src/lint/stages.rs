@@ -192,7 +192,7 @@ fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>, is_ro
     let target = &topology[topic.value];
     let (what, made, declared) = if !is_routed && !is_same(topology, source.value, target.value.value) {
         ("values", source.value, &target.value)
-    } else if !is_same(topology, source.key, target.key.value) {
+    } else if !is_same(topology, source.key, target.key.value) && !topology.is_same_key(source.key, target.key.value) {
         ("keys", source.key, &target.key)
     } else {
         return None;

@@ -57,6 +57,7 @@ pub(super) struct ExternalTopic {
     pub(super) manifest: String,
     pub(super) resolved: Topic,
     pub(super) key_version: Option<u32>,
+    pub(super) has_unframed_keys: bool,
     pub(super) keys: Vec<String>,
     pub(super) values: Vec<String>,
 }
@@ -95,6 +96,7 @@ impl<'p> Declarations<'p> {
                     name: key.text().to_owned(),
                     manifest: project.path(key.location().file).to_owned(),
                     resolved: (*topic).clone(),
+                    has_unframed_keys: topology.is_unframed(topic, Side::Key),
                     key_version: version.and_then(|version| version.text().parse().ok()),
                     keys,
                     values,

@@ -197,7 +197,10 @@ impl Target<'_> {
 
     /// Whether it is normal that the subject does not exist: for undeclared keys, and for plain JSON.
     pub(super) fn may_be_absent(&self) -> bool {
-        let is_plain = self.topic.is_some_and(|(topic, side)| side == Side::Value && topic.resolved.unframed.is_some());
+        let is_plain = self.topic.is_some_and(|(topic, side)| match side {
+            Side::Key => topic.has_unframed_keys,
+            Side::Value => topic.resolved.unframed.is_some(),
+        });
         if self.schema.is_none() { self.is_key() } else { is_plain }
     }
 }

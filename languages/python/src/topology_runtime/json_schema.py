@@ -312,6 +312,15 @@ def _as_in_rust(found: re.Match[bytes]) -> bytes:
     return b"0.0000" + found[1] + found[2] if found[3] == b"5" else found[0].replace(b"e-0", b"e-")
 
 
+_ESCAPED = re.compile(rb"\\u....|\\.|[\xf0-\xf4]...")
+
+
+def _as_in_connect(found: re.Match[bytes]) -> bytes:
+    """Kafka Connect writes escapes in upper case, and a character beyond U+FFFF as a surrogate pair."""
+    escaped = found[0] if found[0].startswith(b"\\") else json.dumps(found[0].decode())[1:-1].encode()
+    return escaped.upper().replace(b"U", b"u") if escaped.startswith(b"\\u") else escaped
+
+
 class JsonSchema(Schema):
     """A JSON Schema."""
 
@@ -327,6 +336,11 @@ class JsonSchema(Schema):
     def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         write = self._shape.write
         return lambda value: frame + _SMALL_NUMBER.sub(_as_in_rust, _PRINT(write(value, "key")).encode())
+
+    def plain_key_encoder(self) -> Callable[[Any], bytes]:
+        """A function that gives a key the bytes of Kafka Connect's `JsonConverter`, and so its partition."""
+        encode = self.key_encoder(b"")
+        return lambda value: _ESCAPED.sub(_as_in_connect, encode(value))
 
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         return self.reader(FRAME_LENGTH)

@@ -130,7 +130,8 @@ class Codec:
             self._write, self._read = _BUILT_IN[format_]
             self.decode = self._decode_plain
         elif isinstance(format_, JsonSchema):
-            self._write, self._read = format_.encoder(b""), format_.reader(0)
+            self._write = format_.plain_key_encoder() if side == "key" else format_.encoder(b"")
+            self._read = format_.reader(0)
             self.decode = self._decode_plain
 
     def encode(self, value: Any) -> bytes | None:

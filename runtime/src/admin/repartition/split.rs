@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use std::hash::{BuildHasher as _, RandomState};
 
 use topology_codec::admin::RepartitionRequest;
+use topology_codec::internal::escape_like_connect;
 use topology_codec::state_identity;
 use topology_codec::state_schema::SCHEMA_KEY;
 
@@ -85,7 +86,7 @@ impl Split<'_> {
         } else if key.starts_with(SCHEMA_KEY) || key == state_identity::KEY {
             self.added().try_for_each(|added| self.write((topic, added), key, raw.value, raw.timestamp))?;
         }
-        let target = layout.record_key(key).and_then(|record_key| self.target(layout.kind, record_key));
+        let target = layout.record_key(key).and_then(|record_key| self.target(layout, record_key));
         let Some(target) = target.filter(|target| *target != self.partition) else { return Ok(()) };
         let is_moved = target % self.placement.count == self.partition;
         if is_moved {
@@ -100,11 +101,16 @@ impl Split<'_> {
         Ok(())
     }
 
-    /// The new partition of a state-store key. A key with a schema is hashed with its schema id, as producers do.
-    fn target(&self, kind: Kind, key: &[u8]) -> Option<i32> {
-        let Kind::Event = kind else { return Some(partition_of(key, self.growth.count)) };
-        let input = self.growth.inputs.iter().find(|input| !input.key.registered().is_empty())?;
+    /// The new partition of a state-store key. A key with a schema is hashed as producers write it.
+    fn target(&self, layout: KeyLayout, key: &[u8]) -> Option<i32> {
+        let Kind::Event = layout.kind else { return Some(partition_of(key, self.growth.count)) };
         let (schema, body) = key.split_first()?;
+        if !layout.is_framed {
+            let mut plain = body.to_vec();
+            escape_like_connect(&mut plain, 0);
+            return Some(partition_of(&plain, self.growth.count));
+        }
+        let input = self.growth.inputs.iter().find(|input| !input.key.registered().is_empty())?;
         let framed = input.key.framed(usize::from(*schema), body);
         Some(input.partitioning.partition_among(&framed, self.growth.count))
     }

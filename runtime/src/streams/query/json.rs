@@ -49,7 +49,7 @@ impl Shape {
             K::write(K::read(bytes)?.borrow(), &mut out);
             Some(out)
         };
-        Self { kind: K::KIND, contracts: K::CONTRACTS, rewrite }
+        Self { kind: K::KIND, contracts: K::SCHEMAS, rewrite }
     }
 
     pub(crate) fn contracts(self) -> &'static [Contract] {

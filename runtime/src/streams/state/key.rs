@@ -5,11 +5,11 @@
 
 use std::borrow::Borrow as _;
 
-use topology_codec::Event;
+use topology_codec::{Contract, Event};
 
 use super::elements::ElementStore;
 use super::store::RESERVED_PREFIX;
-use crate::schema::format::{Avro, Bytes, Format, Int, Json, Long, Nothing, OneOf, Protobuf, Utf8};
+use crate::schema::format::{Avro, Bytes, ExactKey, Format, Int, Json, Long, Nothing, OneOf, PlainKey, Protobuf, Utf8};
 use crate::streams::query::json::Kind;
 
 /// A format that can be the key of a state store.
@@ -17,6 +17,10 @@ pub trait Key: Format {
     /// How its bytes are displayed.
     #[doc(hidden)]
     const KIND: Kind;
+
+    /// The schemas of its bytes, even if they are not registered.
+    #[doc(hidden)]
+    const SCHEMAS: &'static [Contract] = &[];
 
     /// Appends the bytes of a key.
     #[doc(hidden)]
@@ -90,6 +94,7 @@ macro_rules! keys_with_schemas {
     ($($marker:ident)*) => {$(
         impl<T: Event> Key for $marker<T> {
             const KIND: Kind = Kind::Event;
+            const SCHEMAS: &'static [Contract] = T::CONTRACTS;
 
             fn write(key: &T, out: &mut Vec<u8>) {
                 write_event(key, out);
@@ -102,13 +107,15 @@ macro_rules! keys_with_schemas {
     )*};
 }
 
-keys_with_schemas!(Avro Protobuf Json OneOf);
+keys_with_schemas!(Avro Protobuf Json OneOf PlainKey ExactKey);
 
 /// The position of the record key within the changelog keys of a store.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct KeyLayout {
     pub(crate) kind: Kind,
+    /// Whether the key starts with a schema id in topics.
+    pub(crate) is_framed: bool,
     /// The length of the suffix after the record key; `None` if the record key has a length prefix instead.
     suffix: Option<usize>,
 }
@@ -116,12 +123,12 @@ pub struct KeyLayout {
 impl KeyLayout {
     /// The key, followed by a suffix of `length` bytes.
     pub(crate) fn with_suffix<K: Key>(length: usize) -> Self {
-        Self { kind: K::KIND, suffix: Some(length) }
+        Self { kind: K::KIND, is_framed: !K::CONTRACTS.is_empty(), suffix: Some(length) }
     }
 
     /// The length of the key in four bytes, then the key, then any suffix.
     pub(crate) fn with_length<K: Key>() -> Self {
-        Self { kind: K::KIND, suffix: None }
+        Self { kind: K::KIND, is_framed: !K::CONTRACTS.is_empty(), suffix: None }
     }
 
     /// Extracts the record key from a changelog key; `None` for partition-wide entries such as the stream time.

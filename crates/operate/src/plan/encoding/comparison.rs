@@ -13,6 +13,7 @@ use records::frame::Frame;
 use records::internal::message_name;
 use topology::Topology;
 use topology::ir::{Payload, SchemaId, SchemaKind, Side, Topic};
+use topology::rust::record;
 
 use super::recent::{PayloadOutline, RecordOutline};
 use crate::context::schemas;
@@ -207,8 +208,13 @@ impl EncodingComparison<'_> {
                 let is_framed = || payload.schema_id().is_some_and(|id| self.undeclared_id(topic, side) == Some(id));
                 payload.length == 8 && !is_text && !is_framed()
             }
-            Payload::Schema(_) | Payload::OneOf(_) if !topic.is_unframed(side) => {
+            Payload::Schema(_) | Payload::OneOf(_) if !self.topology.is_unframed(topic, side) => {
                 payload.schema_id().is_some() || payload.has_id_header
+            }
+            Payload::Schema(id)
+                if side == Side::Key && record::fields(&self.topology[id], &self.topology.avro).is_some() =>
+            {
+                payload.head.starts_with(b"{") && !payload.has_id_header
             }
             _ => payload.is_utf8 && !payload.head.starts_with(&[0]) && !payload.has_id_header,
         };
@@ -220,7 +226,7 @@ impl EncodingComparison<'_> {
         let subjects = self.subjects_of(topic, side);
         let latest = |subject: &str| self.seen(subject)?.latest.as_ref();
         if subjects.is_empty() {
-            self.undeclared_id(topic, side)?;
+            self.undeclared_id(topic, side).filter(|_| !self.topology.is_unframed(topic, side))?;
             return Some(unread(&format!(
                 "subject `{}-{}` has a schema that is not declared",
                 topic.name,
@@ -228,7 +234,7 @@ impl EncodingComparison<'_> {
             )));
         }
         let is_new = |subject: &str| self.registrations.contains_key(subject) && latest(subject).is_none();
-        if !topic.is_unframed(side) && subjects.iter().all(|(_, subject)| is_new(subject)) {
+        if !self.topology.is_unframed(topic, side) && subjects.iter().all(|(_, subject)| is_new(subject)) {
             return Some(unread("were not written under this subject"));
         }
         if side == Side::Value || self.topology.key_version(topic).is_some() {
@@ -251,7 +257,11 @@ impl EncodingComparison<'_> {
         Some(client.latest(&subject).ok()??.id)
     }
 
+    /// The subjects of a side. Plain JSON keys have none here, because their bytes do not depend on the registry.
     fn subjects_of(&self, topic: &Topic, side: Side) -> Vec<(SchemaId, String)> {
+        if side == Side::Key && self.topology.is_unframed(topic, side) {
+            return Vec::new();
+        }
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
         schemas.filter_map(|schema| Some((schema, self.topology.subject_name(topic, side, schema)?))).collect()
     }

@@ -45,6 +45,9 @@ fn reverted_keys<'t>(topology: &'t Topology, run: &Run, plan: &Plan) -> Vec<(&'t
     let earlier: BTreeMap<&str, u32> = earlier.collect();
     let mut reverted = Vec::new();
     for topic in topology.managed_topics().filter(|topic| !deleted_topics.contains(topic.name.as_str())) {
+        if topology.is_unframed(topic, Side::Key) {
+            continue;
+        }
         // The manifest may already be reverted to a key without a schema.
         let mut subjects = BTreeSet::from([format!("{}-key", topic.name)]);
         let schemas = topology.schemas_of(topic.key.value).into_iter();

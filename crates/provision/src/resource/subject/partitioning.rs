@@ -72,7 +72,7 @@ impl Partitioning {
     }
 
     fn add_source(&mut self, topology: &Topology, service: &Service, topic: &Topic, store: &FlowTopic) {
-        if topology.key_version(topic).is_some() {
+        if topology.key_version(topic).is_some() || topology.is_unframed(topic, Side::Key) {
             return;
         }
         let source = self.sources.entry((service.name.to_string(), topic.name.clone())).or_default();

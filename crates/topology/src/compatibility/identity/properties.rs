@@ -12,7 +12,7 @@ use schema::Document;
 use schema::avro::{Field, NamedKind, NamedType, Symbol, Type};
 use schema::protobuf::Kind;
 
-use super::super::state::{described, key_properties, stored_values};
+use super::super::state::{described_key, key_properties, stored_values};
 use super::{Analysis, identifier};
 use crate::expression::Expression;
 use crate::ir::{
@@ -33,7 +33,7 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
     let types: Vec<&str> = values.iter().map(|value| value.primitive_name().unwrap_or("schema")).collect();
     let mut properties = Properties::from([
         ("its operation".to_owned(), [&[kind], &types[..]].concat().join(" ")),
-        ("its key type".to_owned(), described(topology, stage.key)),
+        ("its key type".to_owned(), described_key(topology, stage.key)),
     ]);
     if let Operation::Aggregate(aggregate) = &stage.operation {
         let window = aggregate.window.as_ref().map(|window| {

@@ -107,7 +107,8 @@ impl<'t> Walk<'t> {
     fn topics(&mut self, topics: impl Iterator<Item = &'t Topic>, manager: Manager) {
         for topic in topics {
             // Plain JSON needs no subject. A managed topic gets one anyway, so that the registry checks changes.
-            let has_subject = |side: &Side| topic.external.is_none() || !topic.is_unframed(*side);
+            let topology = self.topology;
+            let has_subject = |side: &Side| topic.external.is_none() || !topology.is_unframed(topic, *side);
             for side in [Side::Key, Side::Value].into_iter().filter(has_subject) {
                 for (schema, location) in self.topology.named(topic, side) {
                     let Some(name) = self.topology.subject_name(topic, side, schema) else { continue };

@@ -94,9 +94,9 @@ fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
         (Payload::String, _) => is_displayed(value, types),
         (_, Some(expected)) => converts(value, &expected) != Some(false) || may_wrap(value, &expected, types),
         // A key with several schemas accepts only an Avro record. A Protobuf or JSON key with fields never accepts a
-        // primitive value.
+        // primitive value, unless it is plain JSON.
         (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
-        (_, None) => types.has_no_fields(key),
+        (_, None) => types.has_no_fields(key) || types.topology.is_plain_key(key),
     }
 }
 

@@ -4,6 +4,7 @@ package topology.runtime;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -70,7 +71,10 @@ public final class Format<T> {
     /** A JSON document without a schema id, which needs no registry. */
     public static <T> Format<T> plainJson(SchemaType<T> type) {
         byte[] noPrefix = {};
-        return plain(value -> type.write(noPrefix, value), bytes -> type.read(bytes, 0));
+        SchemaType<T> keyType = type.forKeys();
+        Format<T> keys = plain(key -> asInConnect(keyType.write(noPrefix, key)), bytes -> keyType.read(bytes, 0));
+        Format<T> values = plain(value -> type.write(noPrefix, value), bytes -> type.read(bytes, 0));
+        return new Format<>(side -> (side.isKey() ? keys : values).bind(side));
     }
 
     /** A format that is created when its topic is bound, so that a failure affects no other topic. */
@@ -103,6 +107,27 @@ public final class Format<T> {
 
     private static <T> Format<T> plain(Function<T, byte[]> encoder, Function<byte[], T> decoder) {
         return new Format<>(side -> new Codec.Plain<>(encoder, decoder));
+    }
+
+    /** Kafka Connect escapes surrogates, and writes escapes in upper case. The partition of a key depends on that. */
+    private static byte[] asInConnect(byte[] json) {
+        String text = Utf8.decode(json, 0, json.length);
+        StringBuilder out = new StringBuilder(text.length());
+        int at = 0;
+        while (at < text.length()) {
+            char unit = text.charAt(at++);
+            if (Character.isSurrogate(unit)) {
+                out.append("\\u").append(Integer.toHexString(unit).toUpperCase(Locale.ROOT));
+            } else if (unit != '\\') {
+                out.append(unit);
+            } else if (text.charAt(at) == 'u') {
+                out.append("\\u").append(text.substring(at + 1, at + 5).toUpperCase(Locale.ROOT));
+                at += 5;
+            } else {
+                out.append(unit).append(text.charAt(at++));
+            }
+        }
+        return Utf8.encode(out.toString());
     }
 
     private static ByteBuffer sized(byte[] bytes, int size) {
