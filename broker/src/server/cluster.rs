@@ -22,7 +22,7 @@ use crate::api::fault::{Action, Coordinator, Fault, FaultInForce, inject};
 use crate::api::status::Status;
 use crate::error::{Error, FaultError};
 use crate::server::net::shared::Shared;
-use crate::storage::config::secret::{Redacted, Secret};
+use crate::storage::config::secret::Secret;
 
 /// Configures and starts a [`Cluster`].
 #[derive(Clone)]
@@ -131,7 +131,7 @@ impl fmt::Debug for Builder {
         f.debug_struct("Builder")
             .field("brokers", &self.brokers)
             .field("folder", &self.folder)
-            .field("configs", &Redacted(&self.configs))
+            .field("configs", &self.configs.keys())
             .field("listeners", &self.listeners)
             .finish_non_exhaustive()
     }

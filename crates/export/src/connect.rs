@@ -5,6 +5,8 @@
 //!
 //! No CLI runs where an export is applied, so a `${NAME}` becomes `${env:NAME}`, a variable of the workers.
 
+mod secrets;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
@@ -139,6 +141,8 @@ impl<'t> Workers<'t> {
             references.extend(text.references().map(|it| (it.provider.to_owned(), it.key.to_owned())));
         }
         references
+            .extend(self.all_secrets().into_iter().filter_map(|(_, variable)| Some(("env".to_owned(), variable?))));
+        references
     }
 
     /// The value of a variable that stands for an address of the environment, if it is known before deployment.
@@ -167,7 +171,9 @@ impl<'t> Workers<'t> {
     /// The configuration of a connector, except for `name`.
     pub(crate) fn connector_config(self, connector: &Connector, addresses: (&str, &str)) -> BTreeMap<String, String> {
         let config = self.topology.connector_config(connector).into_iter();
-        config.map(|(key, text)| (key, self.value(&text, addresses))).collect()
+        let mut config: BTreeMap<_, _> = config.map(|(key, text)| (key, self.value(&text, addresses))).collect();
+        config.extend(self.secret_references(Some(connector)));
+        config
     }
 
     /// The worker properties, except for the login and those that are derived.
@@ -181,6 +187,7 @@ impl<'t> Workers<'t> {
         }
         let own = self.environment.connect.config.iter();
         properties.extend(own.map(|(key, entry)| (key.clone(), self.value(&entry.value.value, addresses))));
+        properties.extend(self.secret_references(None));
         properties.insert("config.providers".to_owned(), self.providers().join(","));
         properties
     }
@@ -257,7 +264,11 @@ impl<'t> Workers<'t> {
             self.references(addresses).iter().any(|(provider, _)| provider == "file" || provider == "directory");
         let files = "the export does not include the files of `${file:...}` and `${directory:...}`\n    \
                      help: mount them into the Connect workers, or use `${env:NAME}`";
-        variables.into_iter().chain((has_files && self.are_deployed()).then(|| files.to_owned())).collect()
+        self.secret_warnings()
+            .into_iter()
+            .chain(variables)
+            .chain((has_files && self.are_deployed()).then(|| files.to_owned()))
+            .collect()
     }
 
     /// The variables with which the console reaches the workers. `deployed` is their URL if the export deploys them.

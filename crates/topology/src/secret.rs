@@ -1,13 +1,19 @@
-//! Finds secrets in the text of a manifest without parsing it.
+//! Recognises secrets for every output, and finds them in the text of a manifest without parsing it.
+//!
+//! * [`name`]: the names of secrets; [`value`]: the entries of a configuration that have one.
 //!
 //! The resolver conceals the values that it reads as secrets, but an excerpt also shows the lines around a finding.
 //! Those lines may contain secrets that the resolver never read: a password in a URL, under a misspelt or repeated key,
 //! or after a syntax error.
 
+pub(crate) mod name;
+pub(crate) mod value;
+
 use std::ops::Range;
 
 use schema::Span;
 
+use self::name::{Certainty, NameKind, classify};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::setting_kind::SettingKind;
 use crate::source::{Location, Sources};
@@ -47,12 +53,12 @@ impl<'u> UrlLogin<'u> {
 
 /// Whether a string is a URL with a literal password, in its login or in a parameter.
 pub(crate) fn has_password(url: &str) -> bool {
-    UrlLogin::find(url).is_some() || !secret_parameters(url).is_empty()
+    UrlLogin::find(url).is_some() || !secret_parameters(url, Certainty::Certain).is_empty()
 }
 
 /// Replaces the logins and the secret parameters of all URLs in a string with `<secret>`.
 pub fn mask_passwords(text: &str) -> String {
-    let mut places = url_passwords(text);
+    let mut places = url_passwords(text, Certainty::Likely);
     places.sort_by_key(|place| place.start);
     let (mut masked, mut copied) = (String::new(), 0);
     for place in places {
@@ -66,27 +72,25 @@ pub fn mask_passwords(text: &str) -> String {
 
 /// Whether any word of a string is a URL with a password.
 pub(crate) fn contains_password(text: &str) -> bool {
-    !url_passwords(text).is_empty()
+    !url_passwords(text, Certainty::Certain).is_empty()
 }
 
 /// Whether an argument of a program contains a URL with a password. `$PASSWORD` does not count, because a shell expands
 /// it.
 pub(crate) fn is_secret_argument(argument: &str) -> bool {
-    url_passwords(argument).into_iter().any(|place| {
+    url_passwords(argument, Certainty::Certain).into_iter().any(|place| {
         let password = argument[place].rsplit(':').next().unwrap_or_default();
         !password.trim_start_matches('"').starts_with('$')
     })
 }
 
 /// The values of parameters such as `?password=`, unless they consist of `${VARIABLE}`s.
-fn secret_parameters(url: &str) -> Vec<Range<usize>> {
-    const SUFFIXES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "apikey", "api_key"];
+fn secret_parameters(url: &str, least: Certainty) -> Vec<Range<usize>> {
     let Some(mut start) = url.find("://").or_else(|| url.find("${")) else { return Vec::new() };
     let mut found = Vec::new();
     for parameter in url[start..].split(['?', '&', ';']) {
         let (name, value) = parameter.split_once('=').unwrap_or_default();
-        let name = name.to_ascii_lowercase().replace('-', "_");
-        if SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) && literal_text(value).next().is_some() {
+        if literal_text(value).next().is_some() && classify(name, NameKind::Parameter) >= Some(least) {
             found.push(start + name.len() + 1..start + parameter.len());
         }
         start += parameter.len() + 1;
@@ -96,9 +100,7 @@ fn secret_parameters(url: &str) -> Vec<Range<usize>> {
 
 /// Whether an HTTP header carries credentials, by its name or because its value is a URL with a password.
 pub(crate) fn is_secret_header(name: &str, value: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    let words = ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
-    words.iter().any(|word| name.contains(word)) || contains_password(value)
+    classify(name, NameKind::Header).is_some() || !url_passwords(value, Certainty::Likely).is_empty()
 }
 
 /// Whether the manifest contains any literal part of a header's secret. An authentication scheme, as in `Bearer
@@ -106,7 +108,8 @@ pub(crate) fn is_secret_header(name: &str, value: &str) -> bool {
 pub(crate) fn is_written_secret(name: &str, value: &str) -> bool {
     let literal: String = literal_text(value).filter(char::is_ascii_alphanumeric).collect();
     let is_scheme = ["", "apikey", "basic", "bearer", "token"].contains(&literal.to_ascii_lowercase().as_str());
-    is_secret_header(name, value) && !(is_scheme && value.contains("${"))
+    let is_certain = classify(name, NameKind::Header) == Some(Certainty::Certain) || contains_password(value);
+    is_certain && !(is_scheme && value.contains("${"))
 }
 
 /// The characters of a template outside its variables.
@@ -169,8 +172,10 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
         let doubtful_from = doubtful_indent.map(|_| 0).or(after_key).unwrap_or(line.len());
         doubtful_indent = doubtful_indent.or(after_key.map(|_| indent));
         let values = has_credentials.then(|| secret_values(line, doubtful_from)).into_iter().flatten();
-        let passwords =
-            (line.contains("://") || line.contains("${")).then(|| url_passwords(line)).into_iter().flatten();
+        let passwords = (line.contains("://") || line.contains("${"))
+            .then(|| url_passwords(line, Certainty::Likely))
+            .into_iter()
+            .flatten();
         found.extend(values.chain(passwords).map(|range| start + range.start..start + range.end));
         start += line.len();
     }
@@ -179,13 +184,13 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
 
 /// The byte ranges of the passwords in all URLs of a string. The string is scanned twice, because a comma can either
 /// separate two URLs or be part of a password, so the ranges may overlap.
-fn url_passwords(text: &str) -> Vec<Range<usize>> {
+fn url_passwords(text: &str, least: Certainty) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for separator in [' ', ','] {
         let mut start = 0;
         for word in text.split_inclusive(|c: char| c.is_whitespace() || c == separator) {
             let url = word.trim_end().trim_end_matches(['"', '\'', ',']);
-            let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url));
+            let places = UrlLogin::find(url).map(|login| login.range).into_iter().chain(secret_parameters(url, least));
             found.extend(places.map(|place| start + place.start..start + place.end));
             start += word.len();
         }
@@ -250,12 +255,7 @@ fn is_bare_word(rest: &str) -> bool {
 }
 
 fn is_secret_key(key: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    let last = key.rsplit(['_', '-', '.']).next().unwrap_or_default();
-    // The prefixes include misspellings.
-    ["passw", "pasw", "passo", "passp", "secr"].iter().any(|prefix| last.starts_with(prefix))
-        || ["apikey", "authorization", "cookie", "credentials", "pass", "pwd", "token"].contains(&last)
-        || (last == "key" && key != "key")
+    classify(key, NameKind::Key).is_some()
 }
 
 #[cfg(test)]

@@ -151,6 +151,52 @@ fn a_write_is_retried_through_a_rebalance_and_made_once() {
 }
 
 #[test]
+fn a_likely_secret_reaches_the_worker_and_no_output() {
+    let fixture = Fixture::new(&[]);
+    let project = &fixture.project;
+    let declare = |entries: &str| {
+        project.declare(&DECLARED.replace("config: {", &format!("unchecked_keys: '*', config: {{ {entries},")));
+    };
+    let deployed = || fixture.worker().connectors["copy"]["db.pass"].clone();
+    declare("db.pass: hunter2-a");
+    project.expect("lint", 0, &["connector::likely-secret"]);
+    project.expect("lint --emit resolved", 0, &["db.pass"]);
+    project.expect("plan --format json", 0, &["db.pass"]);
+    project.expect("plan --output saved.json", 0, &["<secret in the manifest>"]);
+    assert!(!fs::read_to_string(project.path("saved.json")).unwrap().contains("hunter2"));
+    project.expect("apply saved.json", 0, &[]);
+    assert_eq!(deployed(), "hunter2-a");
+    project.expect("plan --detailed-exitcode", 0, &[]);
+
+    fixture.worker().connectors.get_mut("copy").unwrap()["db.pass"] = json!("hunter2-other");
+    project.expect("drift --detailed-exitcode", 2, &["db.pass"]);
+    fixture.worker().connectors.get_mut("copy").unwrap()["db.pass"] = json!("hunter2-a");
+    declare("db.pass: hunter2-b");
+    project.expect("apply --yes", 0, &["(it has another value)"]);
+    project.expect(&project.undo(), 0, &["the manifest no longer has it"]);
+    assert_eq!(deployed(), "hunter2-b");
+    project.expect("topic tail __topology_claims --from earliest --until-end", 0, &["db.pass"]);
+    fixture.worker().trace = Some("Denied: hunter2-b".to_owned());
+    project.expect("drift", 0, &["Denied: <secret>"]);
+}
+
+#[test]
+fn a_literal_is_not_shown_as_the_variable_of_another_connector() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.project.secret = "db.test";
+    let declared = "topics: { lines: { value: bytes } }\nconnectors:
+  copy: { class: Copy, reads: [lines], config: { host: db.test } }
+  other: { class: Copy, reads: [lines], config: { host: '${SECRET}' } }";
+    fixture.project.declare(declared);
+    for name in ["copy", "other"] {
+        let config = json!({ "name": name, "topology.manifest": "shop", "host": "db.test" });
+        fixture.worker().connectors.insert(name.to_owned(), config);
+    }
+    fixture.worker().trace = Some("cannot reach db.test".to_owned());
+    fixture.project.expect("connectors status", 1, &["cannot reach db.test", "cannot reach ${SECRET}"]);
+}
+
+#[test]
 fn a_masked_password_differs_only_when_its_variable_does() {
     let mut fixture = Fixture::new(&[]);
     fixture.project.expect("plan --output saved.json", 0, &["password           ${SECRET}"]);

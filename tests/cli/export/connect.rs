@@ -167,3 +167,17 @@ fn an_upgrade_deletes_a_renamed_connector_first() {
         assert!(steps.find(deletion) < steps.find(start) && !steps.contains("create secret"), "{steps}");
     }
 }
+
+#[test]
+fn a_likely_secret_becomes_a_variable_unless_it_is_allowed() {
+    let text = CONNECTORS.replace("    tasks: 2\n", "    config: { db.pass: hunter2 }\n");
+    let folder = manifest(&text.replace("offset.flush.interval.ms: 5000", "vault.creds: hunter2"));
+    let allowed = manifest(&format!("{text}    allow: {{ connector::likely-secret: a mountain pass }}\n"));
+    for (format, source) in [("compose", "${CONNECT_ARCHIVE_DB_PASS:?"), ("kubernetes", "key: ARCHIVE_DB_PASS")] {
+        let output = run(folder.path(), &["export", format]).expect_code(0).transcript();
+        assert_contains(&output, &["${env:ARCHIVE_DB_PASS}", "${env:WORKER_VAULT_CREDS}", source, "set that variable"]);
+        assert!(!output.contains("hunter2"), "{output}");
+        assert_contains(&exported(allowed.path(), &[format]), &["hunter2"]);
+    }
+    assert!(!run(allowed.path(), &["lint"]).expect_code(0).transcript().contains("likely-secret"));
+}

@@ -5,7 +5,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use crate::protocol::Timestamp;
-use crate::storage::config::secret::{Redacted, Secret};
+use crate::storage::config::secret::Secret;
 
 /// The settings that a cluster was started with. They never change while it runs.
 #[derive(Clone, Default)]
@@ -26,7 +26,7 @@ impl fmt::Debug for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Settings")
             .field("folder", &self.folder)
-            .field("configs", &Redacted(&self.configs))
+            .field("configs", &self.configs.keys())
             .field("sasl_listeners", &self.sasl_listeners)
             .finish_non_exhaustive()
     }

@@ -2,14 +2,12 @@
 
 use krafka::admin::{ConfigEntry, ConfigResource, DescribeConfigsOptions};
 use serde::Serialize;
+use topology::ir::ConfigText;
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
 use crate::model::error::Error;
 use crate::resource::topic::model::ObservedTopic;
-
-/// The endings of names whose values are withheld even if the broker does not mark them as sensitive.
-const SECRET_SUFFIXES: [&str; 5] = ["password", "secret", "jaas.config", "keystore.key", "basic.auth.user.info"];
 
 /// The effective value of one config of a broker or a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -69,7 +67,7 @@ impl ObservedTopic {
         values.extend(self.config.clone());
         let setting = |(name, value): (String, String)| {
             let source = if self.config.contains_key(&name) { SettingSource::Topic } else { SettingSource::Unknown };
-            let is_sensitive = has_secret_name(&name);
+            let is_sensitive = is_secret(&name, &value);
             let value = Some(value).filter(|_| !is_sensitive);
             EffectiveSetting { name, value, source, inherited_from: None, is_sensitive, is_read_only: false }
         };
@@ -79,7 +77,7 @@ impl ObservedTopic {
 
 fn setting(entry: ConfigEntry) -> EffectiveSetting {
     let ConfigEntry { name, value, read_only, config_source, synonyms, .. } = entry;
-    let is_sensitive = entry.is_sensitive || has_secret_name(&name);
+    let is_sensitive = entry.is_sensitive || is_secret(&name, value.as_deref().unwrap_or_default());
     let source = match config_source {
         1 => SettingSource::Topic,
         2 => SettingSource::DynamicBroker,
@@ -94,6 +92,7 @@ fn setting(entry: ConfigEntry) -> EffectiveSetting {
     EffectiveSetting { name, value, source, inherited_from, is_sensitive, is_read_only: read_only }
 }
 
-fn has_secret_name(name: &str) -> bool {
-    SECRET_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+/// Whether a value is withheld even if the broker does not mark it as sensitive.
+fn is_secret(name: &str, value: &str) -> bool {
+    ConfigText::is_likely_secret_key(name) || ConfigText::escaped(value).reveals_secret(name)
 }

@@ -7,7 +7,9 @@
 
 pub(crate) mod model;
 mod settings;
+pub(crate) mod catalog;
 mod value;
+mod written;
 mod sharing;
 pub(crate) mod status;
 pub(crate) mod client;

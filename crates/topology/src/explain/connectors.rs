@@ -34,6 +34,21 @@ connectors: { cdc: { class: PostgresConnector, writes: [orders], config: { datab
 ",
     },
     Rule {
+        code: "connector::likely-secret",
+        severity: Severity::Warning,
+        summary: "A value in the `config` of a connector or a worker that looks like a secret, by its key or its form.",
+        why: "Anyone who can read the manifest can read the value. Plans mask it. Exports replace it with a variable of the \
+              workers, unless `allow` states that it is no secret.",
+        example: "\
+topics: { orders: { value: bytes, external: true } }
+connectors: { copy: { class: OrderSink, reads: [orders], config: { db.pass: hunter2 } } }
+",
+        fix: "\
+topics: { orders: { value: bytes, external: true } }
+connectors: { copy: { class: OrderSink, reads: [orders], config: { db.pass: \"${env:DB_PASS}\" } } }
+",
+    },
+    Rule {
         code: "connector::placeholder",
         severity: Severity::Error,
         summary: "A `${` in a `config` that is neither an upper-case variable nor a reference to a config provider.",

@@ -32,8 +32,7 @@ impl FoundConnector {
     fn variable(&self, name: &str, key: &str, value: &str) -> Option<String> {
         let text = ConfigText::escaped(value);
         let is_secret = text.reveals_secret(key) || (self.passwords.contains(key) && text.is_literal());
-        is_secret
-            .then(|| format!("{name}_{key}").to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
+        is_secret.then(|| ConfigText::secret_variable(name, key))
     }
 
     fn setting(&self, key: &str) -> Option<&str> {

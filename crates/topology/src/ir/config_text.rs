@@ -7,18 +7,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::secret::contains_password;
+use crate::secret::name::{Certainty, NameKind, classify, is_clear};
+use crate::secret::value::{classify_literal, classify_parts};
 use crate::template::MissingVariable;
-
-/// What precedes a secret within a value, in lower case.
-const SECRET_LEADS: [&str; 6] = [
-    "password=",
-    "secret=",
-    "authorization:bearer ",
-    "authorization:basic ",
-    "begin private key-----",
-    "begin rsa private key-----",
-];
 
 /// A configuration value as it is written.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +61,7 @@ impl ConfigText {
         Self(written + rest)
     }
 
-    /// The value as it is written. In a manifest that passes `lint`, it contains no secret.
+    /// The value as it is written. In a manifest without findings, it contains no secret.
     pub fn written(&self) -> &str {
         &self.0
     }
@@ -130,46 +121,44 @@ impl ConfigText {
     /// Whether it reveals a secret as the value of `key`: the key is that of a secret, or the value has one, as a URL, a
     /// JAAS configuration, an HTTP header or a key file can.
     pub fn reveals_secret(&self, key: &str) -> bool {
-        let lower = self.0.to_ascii_lowercase().replace("authorization: ", "authorization:");
-        let options = SECRET_LEADS.into_iter().flat_map(|lead| lower.split(lead).skip(1));
-        let oracle = lower.strip_prefix("jdbc:oracle:").and_then(|url| Some(url.split_once('@')?.0.split_once('/')?.1));
-        let mut options = options.chain(oracle).map(|rest| rest.trim_start_matches(['"', '\'', '\\', '\n']));
-        let has_password = options.any(|rest| !rest.is_empty() && !rest.starts_with(['$', ';', '&', ' ']));
-        let is_flag = matches!(self.0.as_str(), "true" | "false");
+        self.secret_certainty(key).is_some()
+    }
+
+    /// Whether it is a literal secret, and `key` clearly says so.
+    #[doc(hidden)]
+    pub fn is_named_secret(&self, key: &str) -> bool {
+        self.is_literal() && is_clear(key) && self.reveals_secret(key)
+    }
+
+    pub(crate) fn secret_certainty(&self, key: &str) -> Option<Certainty> {
         // The colon of a reference would be taken for the one that precedes a password.
         let plain = |part| if let ConfigPart::Literal(text) = part { text } else { "${X}" };
-        let url: String = self.parts().into_iter().map(plain).collect();
-        (Self::is_secret_key(key) && self.is_literal() && !is_flag) || has_password || contains_password(&url)
+        let text: String = self.parts().into_iter().map(plain).collect();
+        let whole = if self.is_literal() { classify_literal(key, &text) } else { None };
+        whole.max(classify_parts(key, &text))
     }
 
     /// Whether a config provider may put a secret into it, as the value of `key`.
     pub fn refers_to_secret(&self, key: &str) -> bool {
-        let resolved = |part| if let ConfigPart::Literal(text) = part { text } else { "x" };
+        // The provider may return a value that looks random.
+        let resolved = |part| if let ConfigPart::Literal(text) = part { text } else { "x1x2x3x4x5x6x7x8" };
         self.references().next().is_some() && Self(self.parts().into_iter().map(resolved).collect()).reveals_secret(key)
     }
 
-    /// Whether the name of a configuration key says that its value is a secret.
+    /// Whether the name of a configuration key leaves no doubt that its value is a secret.
     pub fn is_secret_key(key: &str) -> bool {
-        const ENDINGS: [&str; 16] = [
-            "password",
-            "passwd",
-            ".pwd",
-            "passphrase",
-            "secret",
-            ".token",
-            "apikey",
-            ".api.key",
-            "secretkey",
-            ".secret.key",
-            ".secret.access.key",
-            ".private.key",
-            ".account.key",
-            ".credentials.json",
-            ".keystore.key",
-            ".auth.user.info",
-        ];
-        let key = format!(".{}", key.to_ascii_lowercase().replace(['_', '-'], "."));
-        ENDINGS.iter().any(|ending| key.ends_with(ending))
+        classify(key, NameKind::Key) == Some(Certainty::Certain)
+    }
+
+    /// Whether the words of a configuration key suggest that its value is a secret.
+    pub fn is_likely_secret_key(key: &str) -> bool {
+        classify(key, NameKind::Key).is_some()
+    }
+
+    /// The name of the variable that replaces a secret of a connector in an import or an export.
+    pub fn secret_variable(connector: &str, key: &str) -> String {
+        let start = if connector.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
+        format!("{start}{connector}_{key}").to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_")
     }
 }
 

@@ -17,6 +17,7 @@ use crate::ir::{
     ConfigEntry, ConfigPart, ConfigText, Connect, Connector, ConnectorId, ConnectorKind, ConnectorSettings,
     MavenArtifact, Plugin, ServiceId, TopicId,
 };
+use crate::secret::name::Certainty;
 use crate::source::{Sources, Spanned};
 
 /// The limit for `tasks`, which is far more than any connector needs.
@@ -213,11 +214,15 @@ pub(super) fn config(fields: &Fields<'_>, findings: &mut Findings) -> IndexMap<S
     let read = |entry: &Field<'_>| {
         let written = entry.verbatim("a string, a number or a boolean", findings)?;
         let text = ConfigText::new(written.value);
-        if text.reveals_secret(entry.key_name()) {
+        let certainty = text.secret_certainty(entry.key_name());
+        if certainty.is_some() {
             findings.conceal(written.location);
-            findings.push(written_secret(entry));
-        } else if let Some(finding) = ambiguous_placeholder(entry, &text) {
-            findings.push(finding);
+        }
+        match (certainty, ambiguous_placeholder(entry, &text)) {
+            (Some(Certainty::Certain), _) => findings.push(written_secret(entry)),
+            (_, Some(finding)) => findings.push(finding),
+            (Some(Certainty::Likely), None) => findings.push(likely_secret(entry)),
+            (None, None) => {}
         }
         let value = Spanned::new(text, written.location);
         Some((entry.key_name().to_owned(), ConfigEntry { key: entry.key.location(), value }))
@@ -231,6 +236,14 @@ fn written_secret(entry: &Field<'_>) -> Diagnostic {
         .point(Diagnostic::error("connector::written-secret", message), "visible to anyone who can read this file")
         .note("Plans, ownership records and exports contain the configuration as it is written.")
         .help("write `${env:NAME}` for a variable of the worker, or `${NAME}` for a variable of the CLI")
+}
+
+fn likely_secret(entry: &Field<'_>) -> Diagnostic {
+    let message = format!("`{}` of {} looks like a secret in plain text", Shortened(entry.key_name()), entry.subject);
+    entry
+        .point(Diagnostic::warning("connector::likely-secret", message), "visible to anyone who can read this file")
+        .note("`apply` sends the value without showing it, and exports replace it with a variable of the workers.")
+        .help("write `${env:NAME}` for a variable of the worker, or `${NAME}` for one of the CLI; if it is no secret, `allow` this finding")
 }
 
 /// The error for a placeholder that is probably meant for the connector or for a shell.

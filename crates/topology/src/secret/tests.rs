@@ -1,6 +1,7 @@
 //! Tests that secrets are concealed wherever a manifest has them.
 
-use crate::ir::Registry;
+use super::name::Certainty;
+use crate::ir::{ConfigText, Registry};
 use crate::testing::load_section;
 
 const CLUSTER: &str = "cluster: { provider: external, bootstrap_servers: 'b:1' }";
@@ -118,4 +119,50 @@ fn debug_output_has_no_secret() {
          registry: {{ url: 'https://r?token=MARKER', token: {{ command: [p, 'https://a:MARKER@i'] }} }}\n"
     ));
     assert!(loaded.is_whole() && !format!("{loaded:?}").contains("MARKER"), "{loaded:?}");
+}
+
+#[test]
+fn the_last_word_of_a_key_decides() {
+    let secrets = "db.pass DB_PASS db.pw db.pasword db.password2 aws.secret.key.id java.naming.security.credentials function.key \
+        azure.eventhubs.sas.key camel.kamelet.s3.accessKey sink.authToken private.key.base64 keyfile confluent.license";
+    let others = "key key.converter primary.key.mode token.endpoint.url s3.credentials.provider.class basic.auth.credentials.source \
+        aws.access.key.id rabbitmq.routing.key tls.public.key transforms.outbox.table.field.event.key password.file secretName \
+        proxy.bypass passport ssl.client.auth cassandra.keyspace transforms.key.field transforms.add.static.value";
+    for (keys, expected) in [(secrets, Some(Certainty::Likely)), (others, None)] {
+        for key in keys.split(' ') {
+            assert_eq!(ConfigText::new("abc").secret_certainty(key), expected, "{key}");
+        }
+    }
+}
+
+#[test]
+fn the_form_of_a_value_decides_too() {
+    for (key, value, is_secret) in [
+        ("connection", "Endpoint=sb://a/;SharedAccessKeyName=b;SharedAccessKey=abc=", true),
+        ("connection", "AccountName=a;AccountKey=${env:KEY}", false),
+        ("connection", "Server=a;Uid=b;Pwd=abc", true),
+        ("url", "https://${HOST}/a?sv=1&sig=abc", true),
+        ("url", "jdbc:mysql://db/a?allowPublicKeyRetrieval=true&ssl_key=/etc/a.pem", false),
+        ("headers", "Accept: a|X-Api-Key: abc", true),
+        ("headers", "Authorization: Bearer ${TOKEN}", false),
+        ("body", r#"{"user": "a", "password": "abc"}"#, true),
+        ("schema.content", r#"{"field": "password", "type": "string"}"#, false),
+        ("identity", "-----BEGIN OPENSSH PRIVATE KEY-----\nabc", true),
+        ("http.auth", "ada:abc", true),
+        ("keyfile", "/etc/keys/a.json", false),
+        ("keyfile", "key.json", false),
+        ("ssl.client.key", "client.pem", false),
+        ("use.default.credentials", "yes", false),
+        ("jira.project.key", "ABC", false),
+        ("datadog.app.key", "3f9a1c0b7d2e4f68a5b1", true),
+        ("pipeline", r#"[{"$match": {"customer_key":"abc"}}]"#, false),
+        ("http.offset.initial", "nextPageToken=0", false),
+        ("sas.key", "/Ab3/cD4=", true),
+        ("sasl.jaas.config", r#"Krb5LoginModule required storeKey=true keyTab="/etc/a.keytab";"#, false),
+        ("query", "SELECT * FROM a JOIN b ON a.customer_key = b.customer_key", false),
+        ("transforms.rename.renames", "pass:grade", false),
+        ("transforms.filter.condition", "value.token == 'a'", false),
+    ] {
+        assert_eq!(ConfigText::new(value).secret_certainty(key), is_secret.then_some(Certainty::Likely), "{value}");
+    }
 }

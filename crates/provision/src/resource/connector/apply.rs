@@ -56,7 +56,7 @@ async fn execute<'a>(
     while let Some(batch) = batches.next() {
         journal.start(batch.iter().map(|(step, _)| *step)).await;
         let writes = batch.iter().map(|(_, change)| {
-            let values = Values::new(cluster_id, client.lookup.clone());
+            let values = Values::new(cluster_id, &client);
             let write = Write { client: client.clone(), change: (*change).clone(), values, may_be_written: false };
             move || write.run()
         });

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::settings::Lookup;
 use super::status::{ConnectorOffset, ConnectorStatus};
+use super::written::WrittenConfigs;
 use crate::client::connection::Connection;
 use crate::client::poll::Polling;
 use crate::client::registry::encode;
@@ -37,6 +38,7 @@ pub struct ConnectClient {
     pub(super) lookup: Lookup,
     /// The value and the placeholder of each variable of the declared connectors, longest value first.
     pub(super) variables: Arc<[(String, String)]>,
+    pub(super) written: WrittenConfigs,
 }
 
 /// An entry of an expanded list of connectors.
@@ -75,7 +77,8 @@ impl ConnectClient {
         variables.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         let (is_declared, lookup) = (settings.is_declared(), connection.connector_variables(settings));
         let has_password = endpoint.credentials.is_some();
-        Ok(Some(Self { transport, is_declared, has_password, lookup, variables: variables.into() }))
+        let written = connection.extension::<WrittenConfigs>().cloned().unwrap_or_default();
+        Ok(Some(Self { transport, is_declared, has_password, lookup, variables: variables.into(), written }))
     }
 
     /// The base URL, without a login.

@@ -1,4 +1,4 @@
-//! The declared state, the observed state and the changes of connectors. None of them contains a secret.
+//! The declared state, the observed state and the changes of connectors. Only the declared state can contain a secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -167,7 +167,7 @@ impl ConnectorDefinition {
 
     /// The values that drift compares.
     pub(crate) fn settings(&self) -> BTreeMap<String, String> {
-        self.config.iter().map(|(key, value)| (key.clone(), value.to_string())).collect()
+        self.config.iter().map(|(key, value)| (key.clone(), value.shown(key))).collect()
     }
 }
 

@@ -130,7 +130,7 @@ async fn observe(
     };
     let deleted: Vec<String> =
         wanted.iter().filter(|(_, it)| it.is_to_be_deleted).map(|(name, _)| name.clone()).collect();
-    let values = Values::new(&observed.cluster_id, client.lookup.clone());
+    let values = Values::new(&observed.cluster_id, &client);
     observed.connect = client.blocking(move |client| read(client, wanted, values)).await?;
     // A sink is deleted before its topics, so its tasks do not keep them from being deleted. Each deletion of a topic
     // checks the readers again.
@@ -161,6 +161,7 @@ fn read(
         numbering.add_current(name, info.direction().unwrap_or(ConnectorKind::Source), &info.config);
     }
     for (name, Wanted { declared, applied, earlier, later, .. }) in wanted {
+        let applied = applied.map(|definition| values.without_secrets(definition));
         let mut target = match (&declared, &earlier) {
             (Some(DesiredConnector { kind, config, .. }), _) => {
                 // An adoption or a restart stores the configuration without a validation, which would find the password.

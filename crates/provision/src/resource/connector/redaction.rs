@@ -50,7 +50,9 @@ impl ConnectClient {
             }
         }
         for (value, placeholder) in self.variables.iter().filter(|(value, _)| !value.is_empty()) {
-            text = words_replaced(&text, value, placeholder);
+            if !config.get("name").is_some_and(|name| self.written.has_literally(name, value, placeholder)) {
+                text = words_replaced(&text, value, placeholder);
+            }
         }
         topology::mask_passwords(&text)
     }

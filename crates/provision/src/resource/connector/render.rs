@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::model::{ConnectorValue, SetConnector};
+use super::written::MARKER;
 use crate::resource::step::Step;
 use crate::text::{Paint, arrow, attributes, line, sign};
 
@@ -11,19 +12,20 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
     match (&change.before, &change.after) {
         (_, None) => line(text, 4, &step.reason),
         (None, Some(after)) => {
-            attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.to_string())));
+            attributes(text, after.config.iter().map(|(key, value)| (key.as_str(), value.shown(key))));
         }
         _ if change.restarts() => line(text, 4, format!("restart, because {}", step.reason)),
         (Some(before), Some(after)) => {
             let keys: BTreeSet<&String> = before.config.keys().chain(after.config.keys()).collect();
-            let changed = |key| difference(before.config.get(key), after.config.get(key));
+            let changed = |key: &str| difference(key, before.config.get(key), after.config.get(key));
             attributes(text, keys.into_iter().filter_map(|key| Some((key.as_str(), changed(key)?))));
         }
     }
 }
 
-fn difference(before: Option<&ConnectorValue>, after: Option<&ConnectorValue>) -> Option<String> {
-    let [old, new] = [before, after].map(|value| value.map_or_else(|| "(none)".to_owned(), ToString::to_string));
+fn difference(key: &str, before: Option<&ConnectorValue>, after: Option<&ConnectorValue>) -> Option<String> {
+    let [old, new] = [before, after].map(|value| value.map_or_else(|| "(none)".to_owned(), |value| value.shown(key)));
+    let holder = if new == MARKER { "it" } else { "the variable" };
     (before != after)
-        .then(|| if old == new { format!("{new} (the variable has another value)") } else { arrow(&old, &new) })
+        .then(|| if old == new { format!("{new} ({holder} has another value)") } else { arrow(&old, &new) })
 }

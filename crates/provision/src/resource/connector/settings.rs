@@ -11,6 +11,7 @@ use topology::Topology;
 use topology::ir::{AuthVariable, ConfigText, ConnectProvider, Environment, Registry};
 use topology::template::Template;
 
+use super::written::WrittenConfigs;
 use crate::client::connection::{Connection, RegistryEndpoint, authentication, fill, fill_address};
 use crate::model::error::Error;
 
@@ -20,6 +21,8 @@ pub(super) type Lookup = Arc<dyn Fn(&str) -> Option<String> + Send + Sync>;
 /// The Connect cluster of a connection, with its variables not yet substituted.
 pub(super) struct ConnectSettings {
     address: Address,
+    /// The directory of the manifest.
+    pub(super) root: PathBuf,
     /// The variables that the declared connectors use.
     pub(super) variables: BTreeSet<String>,
     pub(super) lookup: Lookup,
@@ -36,7 +39,6 @@ enum Address {
         url: Template,
         login: Option<(Template, Template)>,
         authentication: Vec<AuthVariable>,
-        root: PathBuf,
     },
 }
 
@@ -52,19 +54,24 @@ impl Connection {
         (root, local_url): (&Path, Option<&str>),
         lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
     ) -> Self {
+        let connection = self.with_extension(WrittenConfigs::of(topology));
         let address = match (&environment.connect.provider, local_url) {
             (ConnectProvider::External { url, credentials }, _) => Address::Declared {
                 url: Template::new(url.value.clone(), url.location),
                 login: credentials.clone(),
                 authentication: environment.authentication.connect_variables(),
-                root: root.to_owned(),
             },
             (ConnectProvider::Local, Some(url)) => Address::Given(url.into()),
-            (ConnectProvider::Local | ConnectProvider::Absent, _) => return self,
+            (ConnectProvider::Local | ConnectProvider::Absent, _) => return connection,
         };
         let entries = topology.existing_connectors().flat_map(|connector| connector.config.values());
         let variables = entries.flat_map(|entry| entry.value.value.variables()).map(str::to_owned).collect();
-        self.with_extension(ConnectSettings { address, variables, lookup: Arc::new(lookup) })
+        connection.with_extension(ConnectSettings {
+            address,
+            root: root.to_owned(),
+            variables,
+            lookup: Arc::new(lookup),
+        })
     }
 
     /// Sets the Connect cluster at a URL. Its login is in the URL, or in variables such as `TOPOLOGY_CONNECT_PASSWORD`.
@@ -75,7 +82,7 @@ impl Connection {
         lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
     ) -> Self {
         let (address, variables) = (Address::Given(url.into()), BTreeSet::new());
-        self.with_extension(ConnectSettings { address, variables, lookup: Arc::new(lookup) })
+        self.with_extension(ConnectSettings { address, root: PathBuf::new(), variables, lookup: Arc::new(lookup) })
     }
 
     /// Gives variables of connectors these values, instead of those of the environment.
@@ -86,7 +93,8 @@ impl Connection {
             (settings.address.clone(), settings.variables.iter().chain(values.keys()).cloned().collect());
         let others = Arc::clone(&settings.lookup);
         let lookup: Lookup = Arc::new(move |name| values.get(name).cloned().or_else(|| others(name)));
-        self.with_extension(ConnectSettings { address, variables, lookup })
+        let root = settings.root.clone();
+        self.with_extension(ConnectSettings { address, root, variables, lookup })
     }
 
     /// Leaves connectors out of plans, so that everything else can be applied while no worker runs.
@@ -130,7 +138,7 @@ impl ConnectSettings {
                 let [username, password] = ["USERNAME", "PASSWORD"].map(|name| own(&Server::Registry.variable(name)));
                 Ok((RegistryEndpoint::at(url, username.zip(password)), Credentials::read(Server::Registry, own)?))
             }
-            Address::Declared { url, login, authentication, root } => {
+            Address::Declared { url, login, authentication } => {
                 let setting = "connect.url";
                 let filled = fill_address(url, setting, lookup)?;
                 if !Registry::is_url(filled.trim()) || filled.trim().contains(char::is_whitespace) {
@@ -144,7 +152,7 @@ impl ConnectSettings {
                     )),
                     None => None,
                 };
-                let variables = authentication::fill(authentication, "connect", root, lookup)?;
+                let variables = authentication::fill(authentication, "connect", &self.root, lookup)?;
                 let credentials = Credentials::read(Server::Registry, |name| variables.get(name).cloned())?;
                 Ok((RegistryEndpoint::at(&filled.trim().into(), login), credentials))
             }

@@ -52,7 +52,7 @@ pub(crate) async fn validate(
     let Some(client) = client else { return Ok(Vec::new()) };
     let classes = client.blocking(ConnectClient::classes).await?;
     let (mut problems, mut requests) = (Vec::new(), Vec::new());
-    let mut values = Values::new(cluster_id, client.lookup.clone());
+    let mut values = Values::new(cluster_id, &client);
     for (change, after) in changes {
         let name = &change.connector;
         match (class_problem(name, after, &classes), values.raw_config(after)) {

@@ -9,9 +9,10 @@ use pbkdf2::pbkdf2_hmac;
 use sha2::Sha256;
 use topology::ir::{ConfigText, Connector};
 
-use super::client::RawConfig;
+use super::client::{ConnectClient, RawConfig};
 use super::model::{ConnectorDefinition, ConnectorValue};
 use super::settings::Lookup;
+use super::written::{MARKER, WrittenConfigs};
 
 /// Makes guessing slow, and still hashes the secrets of hundreds of connectors in a fraction of a second.
 const ITERATIONS: u32 = 1024;
@@ -21,12 +22,18 @@ pub(super) struct Values {
     /// The key of the hashes, which therefore differ between clusters.
     key: String,
     lookup: Lookup,
+    written: WrittenConfigs,
     hashes: BTreeMap<String, String>,
 }
 
 impl Values {
-    pub(super) fn new(cluster_id: &str, lookup: Lookup) -> Self {
-        Self { key: format!("topology connector {cluster_id}"), lookup, hashes: BTreeMap::new() }
+    pub(super) fn new(cluster_id: &str, client: &ConnectClient) -> Self {
+        Self {
+            key: format!("topology connector {cluster_id}"),
+            lookup: client.lookup.clone(),
+            written: client.written.clone(),
+            hashes: BTreeMap::new(),
+        }
     }
 
     fn hash(&mut self, value: &str) -> String {
@@ -54,6 +61,9 @@ impl Values {
     ) -> Result<BTreeMap<String, ConnectorValue>, String> {
         let value = |(key, text): (&String, &ConfigText)| {
             let filled = self.filled(key, text)?;
+            if text.reveals_secret(key) && self.written.values(key).any(|written| written == text) {
+                return Ok((key.clone(), marked(self.hash(&filled))));
+            }
             let hash = text.variables().next().map(|_| self.hash(&filled));
             Ok((key.clone(), ConnectorValue { written: Some(text.clone()), hash }))
         };
@@ -64,6 +74,9 @@ impl Values {
     pub(super) fn raw_config(&mut self, definition: &ConnectorDefinition) -> Result<RawConfig, String> {
         let raw = |(key, value): (&String, &ConnectorValue)| {
             let text = value.written.as_ref().ok_or_else(|| format!("the value of `{key}` is not recorded"))?;
+            if text.written() == MARKER {
+                return Ok((key.clone(), self.written_secret(key, value)?));
+            }
             let filled = self.filled(key, text)?;
             if !self.is(value, &filled) {
                 return Err(format!("`{key}` is `{value}`, and the variable has another value than it had"));
@@ -71,6 +84,23 @@ impl Values {
             Ok((key.clone(), filled))
         };
         definition.config.iter().map(raw).collect()
+    }
+
+    /// The secret of the manifest that a marker stands for.
+    fn written_secret(&mut self, key: &str, value: &ConnectorValue) -> Result<String, String> {
+        let candidates: Vec<String> = self.written.values(key).filter_map(|text| self.filled(key, text).ok()).collect();
+        let found = candidates.into_iter().find(|candidate| self.is(value, candidate));
+        found.ok_or_else(|| format!("`{key}` had a secret that is not recorded, and the manifest no longer has it"))
+    }
+
+    /// An applied definition with markers for its secrets, which 0.2.0 recorded in plain text.
+    pub(super) fn without_secrets(&mut self, mut definition: ConnectorDefinition) -> ConnectorDefinition {
+        for (key, value) in &mut definition.config {
+            let Some(text) = value.written.as_ref().filter(|text| text.reveals_secret(key)) else { continue };
+            let hash = value.hash.clone().unwrap_or_else(|| self.hash(&text.fill(|_| None).unwrap_or_default()));
+            *value = marked(hash);
+        }
+        definition
     }
 
     fn is(&mut self, value: &ConnectorValue, raw: &str) -> bool {
@@ -112,6 +142,18 @@ impl Values {
             (key, value)
         };
         normalized(raw).into_iter().map(value).collect()
+    }
+}
+
+fn marked(hash: String) -> ConnectorValue {
+    ConnectorValue { written: Some(ConfigText::new(MARKER)), hash: Some(hash) }
+}
+
+impl ConnectorValue {
+    /// Its text as the value of `key`, without a secret that 0.2.0 has recorded.
+    pub(super) fn shown(&self, key: &str) -> String {
+        let is_secret = self.written.as_ref().is_some_and(|text| text.reveals_secret(key));
+        if is_secret { MARKER.to_owned() } else { self.to_string() }
     }
 }
 
