@@ -16,6 +16,16 @@ use crate::terminal::Terminal;
 
 const GENERATED: &str = "generated/";
 
+/// Whether a project has code. One with connectors and no services has none, until `generate` writes its types.
+pub(crate) fn has_code(project: &Project, topology: &Topology) -> bool {
+    let declared = topology.as_declared();
+    declared.connectors.is_empty()
+        || !declared.services.is_empty()
+        || [GENERATED, "services", "Cargo.toml"].iter().any(|path| project.root.join(path).exists())
+        || declared.package().rust.is_some()
+        || !declared.package_languages().is_empty()
+}
+
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
     let (root, declared) = (project.root.as_path(), topology.as_declared());

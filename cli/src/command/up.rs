@@ -139,7 +139,9 @@ impl Job<'_> {
     fn generate(&self) -> Result<(), Failure> {
         self.terminal.findings(&self.project.sources, &self.project.diagnostics);
         self.terminal.step("Checked", &format!("topology {}", self.topology.name));
-        generation::report(&generation::write(self.project, self.topology)?, self.terminal);
+        if generation::has_code(self.project, self.topology) {
+            generation::report(&generation::write(self.project, self.topology)?, self.terminal);
+        }
         Ok(())
     }
 

@@ -2,7 +2,7 @@
 # Builds the image of the Kafka Connect workers of `{{name}}`. Export this file again when the plugins change.
 #   docker build --file connect.Dockerfile --tag {{image}} {{context}}
 # For Strimzi, BASE must be the Kafka image of your operator's version. Compose passes the image of Apache Kafka.
-ARG BASE=quay.io/strimzi/kafka:1.2.0-kafka-4.3.1
+ARG BASE={{base}}
 
 FROM maven:3.9-eclipse-temurin-17 AS plugins
 RUN --mount=type=bind,target=/context --mount=type=cache,sharing=locked,target=/var/cache/maven <<'END'

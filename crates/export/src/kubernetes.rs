@@ -117,6 +117,7 @@ pub fn export_over(
     if let Some(KafkaConnect { workers, .. }) = system.connect {
         skipped.extend(workers.skipped("Strimzi does not manage both the topics and the workers"));
         warnings.extend(workers.warnings((&system.bootstrap_servers(), &system.registry_url())));
+        warnings.extend(system.worker_version_warning().filter(|_| workers.are_deployed()));
     }
     match (&system.kafka, &environment.cluster) {
         (Some(kafka), Cluster::External(_)) => {

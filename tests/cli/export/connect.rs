@@ -169,6 +169,31 @@ fn an_upgrade_deletes_a_renamed_connector_first() {
 }
 
 #[test]
+fn a_value_is_exported_unless_its_key_clearly_names_a_secret() {
+    let config = json!({
+        "behavior.on.null.key": "ignore",
+        "jira.project.key": "ABC",
+        "redis.list.key": "orders",
+        "transforms.t.target.key": "id",
+        "sse.kms.key": "arn:aws:kms:eu-west-1:123456789012:alias/foo",
+        "pipeline": r#"[{"$match": {"customer_key":"abc", "pass":"gold"}}]"#,
+        "http.offset.initial": "nextPageToken=0",
+        "http.authorization": "basic",
+        "keyfile": "key.json",
+        "ssl.client.key": "client.pem",
+        "use.default.credentials": "yes",
+    });
+    let folder = manifest(&CONNECTORS.replace("    tasks: 2\n", &format!("    config: {config}\n")));
+    let all = kubernetes(folder.path(), &["--env", "strimzi"]);
+    for (key, value) in config.as_object().expect("an object") {
+        assert_eq!(&find(&all, "KafkaConnector", "archive")["spec"]["config"][key], value, "{key}");
+    }
+    let output = run(folder.path(), &["export", "compose"]).expect_code(0).transcript();
+    assert_contains(&output, &["the export contains the value of `pipeline`"]);
+    assert!(!output.contains("env:ARCHIVE_") && !output.contains("`jira.project.key`"), "{output}");
+}
+
+#[test]
 fn a_likely_secret_becomes_a_variable_unless_it_is_allowed() {
     let text = CONNECTORS.replace("    tasks: 2\n", "    config: { db.pass: hunter2 }\n");
     let folder = manifest(&text.replace("offset.flush.interval.ms: 5000", "vault.creds: hunter2"));
@@ -180,4 +205,39 @@ fn a_likely_secret_becomes_a_variable_unless_it_is_allowed() {
         assert_contains(&exported(allowed.path(), &[format]), &["hunter2"]);
     }
     assert!(!run(allowed.path(), &["lint"]).expect_code(0).transcript().contains("likely-secret"));
+}
+
+#[test]
+fn the_workers_have_their_version_resources_metrics_and_restarts() {
+    let text = CONNECTORS.replace("version: \"4.3.1\"", "version: \"4.1.0\", resources: { limits: { memory: 4Gi } }");
+    let folder = manifest(&text);
+    let all = kubernetes(folder.path(), &["--env", "strimzi"]);
+    let spec = &find(&all, "KafkaConnect", "shop")["spec"];
+    assert_eq!(spec["resources"], json!({ "requests": { "cpu": "100m" }, "limits": { "memory": "4Gi" } }));
+    assert_eq!(spec["metricsConfig"]["type"], "strimziMetricsReporter");
+    assert_eq!(find(&all, "KafkaConnector", "archive")["spec"]["autoRestart"]["enabled"], true);
+    assert_contains(&exported(folder.path(), &["compose", "--env", "strimzi"]), &["4294967296b"]);
+    assert_contains(&exported(folder.path(), &["dockerfile", "--connect"]), &["kafka:1.0.1-kafka-4.1.0\n"]);
+    assert_contains(&exported(folder.path(), &["dockerfile", "--connect", "--env", "mtls"]), &["1.2.0-kafka-4.3.1\n"]);
+    edit(&folder.path().join("topology.yaml"), "svc:8083\"", "svc:8083\", version: \"4.2.1\"");
+    assert_contains(
+        &exported(folder.path(), &["dockerfile", "--connect", "--env", "shared"]),
+        &["1.2.0-kafka-4.2.1\n"],
+    );
+}
+
+#[test]
+fn the_workers_have_no_default_for_memory() {
+    let all = kubernetes(manifest(CONNECTORS).path(), &["--env", "strimzi"]);
+    assert_eq!(find(&all, "KafkaConnect", "shop")["spec"]["resources"], json!({ "requests": { "cpu": "100m" } }));
+}
+
+#[test]
+fn a_version_that_strimzi_does_not_run_is_reported() {
+    let folder = manifest(&CONNECTORS.replace("version: \"4.3.1\"", "version: \"3.9.1\""));
+    let warnings = || run(folder.path(), &["export", "kubernetes", "--env", "strimzi"]).expect_code(0).stderr;
+    assert_contains(&warnings(), &["does not run Connect workers of Kafka 3.9.1"]);
+    assert_contains(&exported(folder.path(), &["dockerfile", "--connect"]), &["1.2.0-kafka-4.3.1\n"]);
+    edit(&folder.path().join("topology.yaml"), ", version: \"3.9.1\"", "");
+    assert!(!warnings().contains("does not run Connect workers"));
 }

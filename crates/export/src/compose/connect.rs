@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 use topology::ir::{Connect, SaslMechanism, SecurityProtocol};
 
+use super::container::add_resources;
 use super::{KAFKA, System, literal, script_labels};
 use crate::client::java_escaped;
 use crate::connect::{PORT, Workers, reference};
@@ -39,6 +40,7 @@ impl System<'_> {
         } else {
             container["ports"] = json!([self.publish(PORT.into())]);
         }
+        add_resources(&mut container, &self.environment.connect.workload);
         container["stop_grace_period"] = "1m".into();
         container["restart"] = "unless-stopped".into();
         self.configs.insert(name.to_owned(), json!({ "content": properties }));

@@ -2,7 +2,7 @@
 
 use codegen::crates::ServiceCrates;
 use serde_json::{Value as Json, json};
-use topology::ir::Service;
+use topology::ir::{Service, Workload};
 
 use super::{System, literal};
 use crate::console::{self, Console};
@@ -38,7 +38,7 @@ impl System<'_> {
         if is_replicated {
             container["deploy"]["replicas"] = service.instances.get().into();
         }
-        add_resources(&mut container, service);
+        add_resources(&mut container, &service.workload);
         container["stop_grace_period"] = "1m".into();
         // A producer may finish and exit successfully.
         container["restart"] = if service.reading().is_none() { "on-failure" } else { "unless-stopped" }.into();
@@ -80,15 +80,15 @@ impl System<'_> {
 }
 
 /// Adds the declared CPU and memory. Docker reserves CPU only in a swarm, so a request becomes 1024 shares per core.
-fn add_resources(container: &mut Json, service: &Service) {
-    let [cpu, cpu_limit] = service.workload.cpu.amounts();
+pub(super) fn add_resources(container: &mut Json, workload: &Workload) {
+    let [cpu, cpu_limit] = workload.cpu.amounts();
     if let Some(cpu) = cpu {
         container["cpu_shares"] = (cpu.0.saturating_mul(1024) / 1000).clamp(2, 262_144).into();
     }
     if let Some(cpu) = cpu_limit {
         container["deploy"]["resources"]["limits"]["cpus"] = format!("{}.{:03}", cpu.0 / 1000, cpu.0 % 1000).into();
     }
-    for (section, memory) in ["reservations", "limits"].into_iter().zip(service.workload.memory.amounts()) {
+    for (section, memory) in ["reservations", "limits"].into_iter().zip(workload.memory.amounts()) {
         if let Some(bytes) = memory {
             container["deploy"]["resources"][section]["memory"] = format!("{}b", bytes.0).into();
         }

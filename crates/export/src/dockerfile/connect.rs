@@ -14,8 +14,16 @@ use crate::{Error, File, text};
 
 pub(crate) const NAME: &str = "connect.Dockerfile";
 
+const KAFKA_VERSION: &str = "4.3.1";
+const STRIMZI_VERSION: &str = "1.2.0";
+
+/// The last version of Strimzi that has an image for each older version of Kafka.
+const OLDER_STRIMZI: [(&str, &str); 2] = [("4.0.", "0.50.1"), ("4.1.", "1.0.1")];
+
 /// Renders the Dockerfile of the workers of the project in `root`, and its ignore file, which admits only the plugins.
 pub fn connect(topology: &Topology, root: &Path, image: Option<&ImagePattern>) -> Result<[File; 2], Error> {
+    let base =
+        base_image(topology.worker_image_version().filter(|version| !is_too_old(version)).unwrap_or(KAFKA_VERSION));
     let topology = topology.as_declared();
     let paths = paths(topology);
     if let Some(path) = paths.iter().find(|path| Path::new(path).is_absolute()) {
@@ -37,12 +45,24 @@ pub fn connect(topology: &Topology, root: &Path, image: Option<&ImagePattern>) -
         }
     };
     let text = include_str!("../connect.Dockerfile")
+        .replace("{{base}}", &base)
         .replace("{{name}}", topology.name.value.as_str())
         .replace("{{image}}", &named(image, topology, Connect::PROCESS))
         .replace("{{context}}", &context)
         .replace("{{plugins}}", &plugins(topology).into_iter().zip(1..).map(command).collect::<String>());
     let admitted: String = paths.iter().filter_map(|path| pattern(path)).map(|pattern| format!("!{pattern}")).collect();
     Ok([File::new(NAME, text), File::new(&format!("{NAME}.dockerignore"), format!("*\n{admitted}"))])
+}
+
+/// Whether a version of Kafka is older than all that Strimzi 0.49 runs, which is the first with the exported API.
+pub(crate) fn is_too_old(kafka: &str) -> bool {
+    matches!(kafka.split_once('.'), Some(("0" | "1" | "2" | "3", _)))
+}
+
+/// Strimzi's image of a version of Kafka. The image decides which version runs, whatever the `KafkaConnect` says.
+fn base_image(kafka: &str) -> String {
+    let older = OLDER_STRIMZI.into_iter().find(|(minor, _)| kafka.starts_with(minor));
+    format!("quay.io/strimzi/kafka:{}-kafka-{kafka}", older.map_or(STRIMZI_VERSION, |(_, strimzi)| strimzi))
 }
 
 /// The build context of the workers' image, given that of the project's services.

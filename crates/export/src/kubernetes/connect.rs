@@ -4,15 +4,19 @@
 //! an existing resource.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Connector, SecurityProtocol};
+use topology::ir::{Connector, Millicores, SecurityProtocol, Workload};
 use topology::yaml::Document;
 
 use super::strimzi::API;
 use super::{Content, Namespace, System};
 use crate::connect::{PORT, Workers, reference, unsupported};
+use crate::dockerfile::connect::is_too_old;
 use crate::login::{self, Client, FileKind};
 use crate::service::{SecretScope, Value, Variable};
 use crate::{Error, name};
+
+/// The port on which Strimzi serves metrics.
+const METRICS_PORT: &str = "9404";
 
 /// The config providers that Strimzi adds.
 const PROVIDERS: [&str; 4] = ["strimzienv", "strimzifile", "strimzidir", "strimzisecrets"];
@@ -86,6 +90,7 @@ impl<'t> KafkaConnect<'t> {
         if let Some(version) = config.remove("connector.plugin.version") {
             spec["version"] = version.into();
         }
+        spec["autoRestart"] = json!({ "enabled": true });
         spec["config"] = json!(config);
         let mut resource = self.resource("KafkaConnector", name, &spec);
         resource["metadata"]["labels"] = json!({ "strimzi.io/cluster": self.name });
@@ -93,14 +98,42 @@ impl<'t> KafkaConnect<'t> {
     }
 }
 
+/// The declared requests and limits, with a default request for CPU. Memory has no default: a limit can be too low, and
+/// with only a request Strimzi sizes the heap by the memory of the node.
+fn resources(workload: &Workload) -> Json {
+    let [cpu, cpu_limit] = workload.cpu.amounts();
+    let cpu = cpu.unwrap_or(cpu_limit.into_iter().fold(Millicores(100), Ord::min));
+    let mut resources = json!({ "requests": { "cpu": cpu.to_string() } });
+    if let Some(limit) = cpu_limit {
+        resources["limits"]["cpu"] = limit.to_string().into();
+    }
+    for (section, memory) in ["requests", "limits"].into_iter().zip(workload.memory.amounts()) {
+        if let Some(memory) = memory {
+            resources[section]["memory"] = memory.to_string().into();
+        }
+    }
+    resources
+}
+
 impl System<'_> {
+    /// The warning for a `connect.version` that no supported operator runs.
+    pub(super) fn worker_version_warning(&self) -> Option<String> {
+        let version = self.environment.connect.version.as_ref()?.value.as_str();
+        is_too_old(version).then(|| {
+            format!(
+                "the export needs Strimzi 0.49 or later, which does not run Connect workers of Kafka {version}\n    \
+                 help: remove `connect.version`, or set it to a version that your operator supports"
+            )
+        })
+    }
+
     pub(super) fn connect_file(&self) -> Result<Content, Error> {
         let Some(connect) = &self.connect else { return Ok(Content::default()) };
         let (workers, addresses) = (connect.workers, (&*self.bootstrap_servers(), &*self.registry_url()));
         workers.check(addresses, &PROVIDERS)?;
         let (mut header, mut documents) = ("Kafka Connect, for the Strimzi operator.".to_owned(), Vec::new());
         if workers.are_deployed() {
-            header += "\nBuild the image of the workers with the output of `topology export dockerfile --connect`.";
+            header += "\nBuild the image of the workers with the output of `topology export dockerfile --connect` for this environment.";
             documents.extend([self.workers(connect, addresses)?, self.worker_policy(connect)]);
         }
         if workers.has_connectors {
@@ -134,6 +167,8 @@ impl System<'_> {
             "offsetStorageTopic": offsets,
             "statusStorageTopic": statuses,
             "config": properties,
+            "resources": resources(&self.environment.connect.workload),
+            "metricsConfig": { "type": "strimziMetricsReporter" },
         });
         if let Some(version) = &self.environment.connect.version {
             spec["version"] = version.value.as_str().into();
@@ -143,6 +178,7 @@ impl System<'_> {
         let values = variables.iter().filter(|variable| !matches!(variable.value, Value::File(_)));
         spec["template"]["connectContainer"]["env"] =
             values.map(|variable| self.variable(Some(&client), variable)).collect::<Result<_, _>>()?;
+        spec["template"]["pod"]["metadata"]["annotations"] = json!({ "prometheus.io/scrape": "true", "prometheus.io/port": METRICS_PORT, "prometheus.io/path": "/metrics" });
         let mut pod = json!({});
         self.schedule(&mut pod, None);
         if let Some(secrets) = pod.get("imagePullSecrets") {

@@ -229,6 +229,7 @@ pub(crate) const CONNECT: Shape = Shape {
         key("version", Type::Text, "The Apache Kafka version of the workers, such as `\"4.3.1\"`."),
         key("image", Type::Text, "The container image of the workers, if the exports are to deploy them."),
         key("workers", Type::Integer, "The number of workers that the exports deploy. Default: 1."),
+        RESOURCES_KEY,
     ],
     later: &[],
 };

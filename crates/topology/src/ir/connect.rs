@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
 
-use super::{ConfigEntry, Plugin, Topology};
+use super::{ConfigEntry, Plugin, Topology, Workload};
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
 use crate::template::Template;
@@ -24,6 +24,8 @@ pub struct Connect {
     pub image: Option<Spanned<String>>,
     /// The number of workers that an export deploys, if declared.
     pub workers: Option<Spanned<NonZeroU32>>,
+    /// The CPU and memory of each worker that an export deploys.
+    pub workload: Workload,
     /// The principal of the workers, if declared; see [`Topology::worker_principal`].
     pub principal: Option<Spanned<PrincipalName>>,
     /// Worker properties. For workers that run elsewhere, they only state the defaults, such as `value.converter`.
@@ -83,6 +85,14 @@ impl Topology {
     pub fn has_transactional_sources(&self) -> bool {
         self.worker_property("exactly.once.source.support") == Some("enabled")
             || self.existing_connectors().any(|connector| connector.setting("exactly.once.support") == Some("required"))
+    }
+
+    /// The `connect.version` of the selected environment, or else the only one that the other environments declare.
+    pub fn worker_image_version(&self) -> Option<&str> {
+        let declared = self.environments.iter().filter_map(|environment| environment.connect.version.as_ref());
+        let versions: BTreeSet<&str> = declared.map(|version| version.value.as_str()).collect();
+        let own = self.selected_connect().and_then(|connect| Some(connect.version.as_ref()?.value.as_str()));
+        own.or(versions.first().copied().filter(|_| versions.len() == 1))
     }
 
     /// A worker property of the selected environment, as written.

@@ -1,7 +1,7 @@
 //! Resolves the `connect` of an environment. Its URL and login have the keys of a registry's.
 
 use super::super::fields::{Field, Fields};
-use super::super::{connector, implementation};
+use super::super::{connector, implementation, workload};
 use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse};
 use super::registry::external_registry;
 use crate::findings::Findings;
@@ -39,12 +39,15 @@ pub(super) fn resolve(
         refuse(&fields, &[&login[..], &CERTIFICATE].concat(), "a `url`", findings);
         ConnectProvider::Local
     };
+    let workload = workload::resolve(&fields, findings);
+    workload::check(&workload, findings);
     Connect {
         declared: Some(field.key.location()),
         provider,
         version: fields.get("version").and_then(|field| version(&field, findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
         workers: fields.get("workers").and_then(|field| field.count(MAX_WORKERS, findings)),
+        workload,
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         config: connector::config(&fields, findings),
     }
