@@ -59,17 +59,21 @@ pub(crate) enum SourceTool {
     Strimzi,
     /// AsyncAPI 2 and 3 with Kafka bindings.
     Asyncapi,
+    /// Kafka Connect: connectors as the JSON of its REST API, or as .properties files.
+    Connect,
 }
 
-impl From<SourceTool> for Tool {
-    fn from(tool: SourceTool) -> Self {
-        match tool {
-            SourceTool::Julie => Self::Julie,
-            SourceTool::KafkaGitops => Self::KafkaGitops,
-            SourceTool::Jikkou => Self::Jikkou,
-            SourceTool::Terraform => Self::Terraform,
-            SourceTool::Strimzi => Self::Strimzi,
-            SourceTool::Asyncapi => Self::Asyncapi,
-        }
+impl SourceTool {
+    /// The tool that declares topics; `None` for Kafka Connect, which has only connectors.
+    pub(crate) fn tool(self) -> Option<Tool> {
+        Some(match self {
+            Self::Julie => Tool::Julie,
+            Self::KafkaGitops => Tool::KafkaGitops,
+            Self::Jikkou => Tool::Jikkou,
+            Self::Terraform => Tool::Terraform,
+            Self::Strimzi => Tool::Strimzi,
+            Self::Asyncapi => Tool::Asyncapi,
+            Self::Connect => return None,
+        })
     }
 }

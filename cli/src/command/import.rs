@@ -35,8 +35,8 @@ struct CopiedEnvironment {
 }
 
 pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    if let Some(tool) = args.from {
-        return files::run(tool.into(), args, scope);
+    if let Some(source) = args.from {
+        return files::run(source.tool(), args, scope);
     }
     let [folder] = &args.paths[..] else {
         return Err(Failure::usage("`import` creates only one directory")

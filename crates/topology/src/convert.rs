@@ -7,7 +7,7 @@
 //! * `node`: reads a file key by key, so that no key is silently ignored; `number`: parses numbers.
 //! * `draft`: the result, and what a manifest cannot express.
 //! * `acls`, `quotas`, `subjects`, `connectors`: parts that several tools share.
-//! * `paths`: referenced files.
+//! * `paths`: referenced files; `properties`: Java properties files.
 
 mod node;
 mod number;
@@ -17,6 +17,8 @@ mod quotas;
 mod subjects;
 mod connectors;
 mod paths;
+mod properties;
+mod connect;
 mod strimzi;
 mod julie;
 mod terraform;
@@ -142,10 +144,41 @@ pub fn convert_detailed(
         Ok(beginning) => beginning,
         Err(diagnostics) => return Err(Unreadable { sources, diagnostics }),
     };
+    Ok(finish(name, draft, (&sources, read), beginning))
+}
+
+/// Converts connectors in Kafka Connect's own JSON or in properties files to a project.
+///
+/// # Errors
+///
+/// If a file cannot be parsed, or has no connector.
+pub fn convert_connectors(name: &TopologyName, files: Vec<(String, Vec<u8>)>) -> Result<Conversion, Unreadable> {
+    let mut sources = Sources::default();
+    let mut draft = Draft::default();
+    let starts = all(files.into_iter().map(|(path, bytes)| {
+        let (file, text) = decode(path.clone(), bytes, &mut sources).map_err(|_| {
+            vec![Diagnostic::error("import::other-tool", format!("`{path}` is not UTF-8")).help("save it as UTF-8")]
+        })?;
+        connect::read(file, &path, &text, &mut draft).map(|()| start(file))
+    }));
+    let read = |_: &str| Err(io::ErrorKind::NotFound.into());
+    match starts {
+        Ok(starts) => Ok(finish(name, draft, (&sources, &read), starts.first().copied())),
+        Err(diagnostics) => Err(Unreadable { sources, diagnostics }),
+    }
+}
+
+/// Writes a draft as a project. `beginning` is the start of the first file.
+fn finish(
+    name: &TopologyName,
+    mut draft: Draft,
+    (sources, read): (&Sources, ReadFile<'_>),
+    beginning: Option<Location>,
+) -> Conversion {
     let acls = acls::to_bindings(&mut draft);
-    let places = subjects::read_schemas(&mut draft, &sources, read);
+    let places = subjects::read_schemas(&mut draft, sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
-    let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
+    let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), sources);
     let (connectors, incomplete) = connectors::select(&mut draft);
     let details = Details { acls, connectors, ..Details::default() };
     let mut imported =
@@ -167,10 +200,10 @@ pub fn convert_detailed(
         acls: details.acls.len(),
         users: access.users.len(),
         quotas: access.quotas.len(),
-        left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
+        left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, sources)).collect(),
         unresolved,
     };
-    Ok(Conversion { converted, connectors: details.connectors.len(), has_skipped_connectors: !incomplete.is_empty() })
+    Conversion { converted, connectors: details.connectors.len(), has_skipped_connectors: !incomplete.is_empty() }
 }
 
 /// Reads a file that another one refers to.
@@ -323,6 +356,9 @@ fn foreign(tool: Tool, document: &Node) -> Diagnostic {
     let likely = Tool::ALL.into_iter().find(|other| other.recognizes(document));
     match likely {
         Some(other) => finding.help(format!("it looks like a {} file: use `--from {}`", other.name(), other.as_str())),
+        None if document.get("config").unwrap_or(document).get("connector.class").is_some() => {
+            finding.help("it looks like a Kafka Connect file: use `--from connect`")
+        }
         None if document.get("topology").is_some() => finding.help("it is already a topology manifest"),
         None => finding.help("select the file's tool with `--from`"),
     }

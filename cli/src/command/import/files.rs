@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use codegen::File;
 use serde_json::json;
 use topology::Severity;
-use topology::convert::{Conversion, Converted, LeftOut, Tool, Unreadable, convert_detailed};
+use topology::convert::{Conversion, Converted, LeftOut, Tool, Unreadable, convert_connectors, convert_detailed};
 use topology::name::TopologyName;
 use worktree::Files;
 
@@ -21,16 +21,20 @@ use crate::terminal::Terminal;
 
 const MANIFEST: &str = "topology.yaml";
 
-pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+/// Imports the files of a tool, or those of Kafka Connect for `None`.
+pub(super) fn run(tool: Option<Tool>, args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
     let name = match &args.to {
         Some(folder) => scaffold::name_for(folder)?,
         None => name_of_this_folder()?,
     };
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
-    let implicit = if tool == Tool::Terraform { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
+    let implicit = if tool == Some(Tool::Terraform) { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
-    let conversion = convert_detailed(tool, &name, files, &|path| read_referenced(&args.paths, path));
+    let conversion = match tool {
+        Some(tool) => convert_detailed(tool, &name, files, &|path| read_referenced(&args.paths, path)),
+        None => convert_connectors(&name, files),
+    };
     let Conversion { converted, connectors, has_skipped_connectors, .. } = conversion.map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);

@@ -1,4 +1,4 @@
-//! Converts a `KafkaConnector`, which Strimzi and Jikkou write alike, apart from the key of its class.
+//! Collects connectors, and reads a `KafkaConnector`, which Strimzi and Jikkou write alike, apart from the key of its class.
 //!
 //! `apply` leaves an undeclared connector alone. So one that cannot be converted whole is skipped rather than unresolved,
 //! and the manifest has it as a comment.
@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::draft::Draft;
-use super::node::{Kind, Node, Section};
+use super::node::{Kind, Node, Part, Section};
 use crate::import::FoundConnector;
 use crate::source::Location;
 use crate::yaml::{Yaml, comment};
@@ -15,7 +15,7 @@ use crate::yaml::{Yaml, comment};
 #[derive(Debug)]
 pub(super) struct Drafted {
     name: String,
-    connector: FoundConnector,
+    pub(super) connector: FoundConnector,
     /// Identifies its Connect cluster.
     workers: String,
     place: Location,
@@ -24,9 +24,40 @@ pub(super) struct Drafted {
     obstacle: Option<String>,
 }
 
+impl Drafted {
+    pub(super) fn new((name, workers): (String, String), place: Location, of: &str) -> Self {
+        Self { name, connector: FoundConnector::default(), workers, place, of: of.to_owned(), obstacle: None }
+    }
+
+    pub(super) fn set(&mut self, key: String, value: Part) {
+        match value {
+            Ok(value) => drop(self.connector.config.insert(key, value)),
+            Err(why) => self.obstacle = Some(format!("`{key}`: {why}")),
+        }
+    }
+
+    /// Marks it as paused or stopped.
+    pub(super) fn suspend(&mut self) {
+        self.obstacle = Some("it is not running, and `apply` starts a connector that it creates".to_owned());
+    }
+
+    /// Adds it to a draft, and reports what its declaration omits.
+    pub(super) fn add_to(self, draft: &mut Draft) {
+        for (variable, _) in self.connector.secrets(&self.name) {
+            let why = "a manifest contains no secrets; set this variable, or refer to a config provider";
+            draft.skip(self.place, &format!("the value of `${{{variable}}}`"), &self.of, why);
+        }
+        if self.connector.has_unknown_tables() {
+            let why = "the configuration does not name them; declare them, and add them to `writes`";
+            draft.skip(self.place, "some topics", &self.of, why);
+        }
+        draft.connectors.push(self);
+    }
+}
+
 /// Reads the class, the tasks, the configuration and the state in a `spec`.
-pub(super) fn take((name, workers): (String, String), class_key: &str, spec: &mut Section, draft: &mut Draft) {
-    let (mut connector, mut obstacle) = (FoundConnector::default(), None);
+pub(super) fn take(names: (String, String), class_key: &str, spec: &mut Section, draft: &mut Draft) {
+    let mut drafted = Drafted::new(names, spec.place, &spec.of);
     for (_, key, node) in spec.settings("config") {
         let value = match &node.kind {
             Kind::Null => continue,
@@ -35,25 +66,18 @@ pub(super) fn take((name, workers): (String, String), class_key: &str, spec: &mu
             }
             _ => node.part(),
         };
-        match value {
-            Ok(value) => drop(connector.config.insert(key, value)),
-            Err(why) => obstacle = Some(format!("`{key}`: {why}")),
-        }
+        drafted.set(key, value);
     }
     for (key, own) in
         [("connector.class", class_key), ("tasks.max", "tasksMax"), ("connector.plugin.version", "version")]
     {
-        connector.config.extend(spec.text(own, draft).map(|value| (key.to_owned(), value)));
-    }
-    for (variable, _) in connector.secrets(&name) {
-        let why = "a manifest contains no secrets; set this variable, or refer to a config provider";
-        draft.skip(spec.place, &format!("the value of `${{{variable}}}`"), &spec.of, why);
+        drafted.connector.config.extend(spec.text(own, draft).map(|value| (key.to_owned(), value)));
     }
     let state = spec.text("state", draft).filter(|state| !state.eq_ignore_ascii_case("running"));
     if spec.flag("pause", draft) || state.is_some() {
-        obstacle = Some("it is not running, and `apply` starts a connector that it creates".to_owned());
+        drafted.suspend();
     }
-    draft.connectors.push(Drafted { name, connector, workers, place: spec.place, of: spec.of.clone(), obstacle });
+    drafted.add_to(draft);
 }
 
 /// The connectors to declare, and the comment with the others, which are reported as skipped.

@@ -19,6 +19,20 @@ connectors: { archive: { class: FileStreamSink, reads: [lines], tasks: 2 } }
 ",
     },
     Rule {
+        code: "connector::unknown-topics",
+        severity: Severity::Warning,
+        summary: "A source with `writes: []`, or a sink with `reads: []` and a `topics.regex`.",
+        why: "`import` writes this if a configuration does not name its topics. The connector is applied, but its topics are not \
+              created and get no ACLs.",
+        example: "\
+connectors: { orders-in: { class: OrderSource, writes: [] } }
+",
+        fix: "\
+topics: { orders: { value: bytes, external: true } }
+connectors: { orders-in: { class: OrderSource, writes: [orders] } }
+",
+    },
+    Rule {
         code: "connector::written-secret",
         severity: Severity::Error,
         summary: "A secret in plain text in the `config` of a connector or a worker.",

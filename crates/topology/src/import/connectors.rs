@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::Regex;
 
-use crate::ir::{ConfigText, Connector, ConnectorKind, SourceModel};
+use crate::ir::{ConfigText, Connector, ConnectorKind, SourceModel, SourceTopicRole};
 use crate::name::{ConnectorName, TopicName};
 use crate::yaml::Yaml;
 
@@ -41,10 +41,29 @@ impl FoundConnector {
 
     fn direction(&self) -> ConnectorKind {
         // The sources of MirrorMaker have `topics` too.
-        let is_source =
-            self.setting("connector.class").is_some_and(|class| class.contains("Source") || class.contains("Mirror"));
-        let has_topics = self.setting("topics").or_else(|| self.setting("topics.regex")).is_some();
-        self.kind.unwrap_or(if has_topics && !is_source { ConnectorKind::Sink } else { ConnectorKind::Source })
+        let class = self.setting("connector.class").unwrap_or_default();
+        let is_source = class.contains("Source") || class.contains("Mirror");
+        let is_sink =
+            class.contains("Sink") || self.setting("topics").or_else(|| self.setting("topics.regex")).is_some();
+        self.kind.unwrap_or(if is_sink && !is_source { ConnectorKind::Sink } else { ConnectorKind::Source })
+    }
+
+    fn model(&self) -> SourceModel {
+        SourceModel::new(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key))
+    }
+
+    /// Whether it is a Debezium source whose configuration names only some of its topics.
+    pub(crate) fn has_unknown_tables(&self) -> bool {
+        let model = self.model();
+        let is_debezium = self.setting("connector.class").is_some_and(|class| class.starts_with("io.debezium."));
+        is_debezium && self.direction() == ConnectorKind::Source && !model.is_complete && !model.topics.is_empty()
+    }
+
+    /// Whether it is a sink that would get its `topics` from a `reads` that is not known.
+    fn lacks_inputs(&self, existing: &BTreeSet<&str>) -> bool {
+        self.direction() == ConnectorKind::Sink
+            && self.setting("topics.regex").is_none()
+            && self.used_topics(existing).is_empty()
     }
 
     /// The topics that it writes or reads, as far as they are known. `existing` are the imported topics.
@@ -58,9 +77,9 @@ impl FoundConnector {
                 matching.map(|topic| (*topic).to_owned()).collect()
             }
             (ConnectorKind::Source, _) => {
-                let implied =
-                    SourceModel::new(self.setting("connector.class").unwrap_or_default(), |key| self.setting(key));
-                self.topics.iter().cloned().chain(implied.topics.into_iter().map(|topic| topic.name)).collect()
+                // The worker creates the topic of the offsets.
+                let implied = self.model().topics.into_iter().filter(|topic| topic.role != SourceTopicRole::Offsets);
+                self.topics.iter().cloned().chain(implied.map(|topic| topic.name)).collect()
             }
         };
         let mut seen = BTreeSet::new();
@@ -90,7 +109,7 @@ impl FoundConnector {
     /// What a declaration would lack.
     pub(crate) fn lack(&self, existing: &BTreeSet<&str>) -> Option<&'static str> {
         let class = self.setting("connector.class").is_none().then_some("it has no class");
-        class.or_else(|| self.used_topics(existing).is_empty().then_some("its topics are not known"))
+        class.or_else(|| self.lacks_inputs(existing).then_some("its topics are not known"))
     }
 
     /// Its declaration.
@@ -98,7 +117,7 @@ impl FoundConnector {
         let (kind, topics) = (self.direction(), self.used_topics(existing));
         let class =
             self.setting("connector.class").map_or_else(|| Yaml::unresolved("enter the connector's class"), Yaml::text);
-        let topics = if topics.is_empty() {
+        let topics = if self.lacks_inputs(existing) {
             Yaml::unresolved("its topics are not known; declare them under `topics`, and list them here")
         } else {
             Yaml::List(topics.into_iter().map(Yaml::Text).collect())
@@ -137,15 +156,19 @@ pub(super) fn sections(
     existing: &BTreeSet<&str>,
     skipped: &mut Vec<(String, String)>,
 ) -> [Vec<(String, Yaml)>; 2] {
-    let (mut entries, mut missing) = (Vec::new(), BTreeSet::new());
+    let mut declared = Vec::new();
+    let mut missing = BTreeSet::new();
     for (name, connector) in connectors {
         if let Err(error) = name.parse::<ConnectorName>() {
             skipped.push((format!("connector `{}`", name.escape_debug()), format!("its name {error}")));
             continue;
         }
         missing.extend(connector.named_topics(existing).into_iter().filter(|topic| !existing.contains(topic.as_str())));
-        entries.push((name.clone(), connector.entry(name, existing)));
+        declared.push((name, connector));
     }
+    // The `topics.regex` of a sink also matches the topics of the other connectors.
+    let all: BTreeSet<&str> = existing.iter().copied().chain(missing.iter().map(String::as_str)).collect();
+    let entries = declared.into_iter().map(|(name, connector)| (name.clone(), connector.entry(name, &all))).collect();
     let fields =
         [("external", Yaml::Literal(true.into())), ("key", Yaml::text("bytes")), ("value", Yaml::text("bytes"))];
     let external = Yaml::Map(fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect());

@@ -34,7 +34,7 @@ pub struct Connector {
     pub class: Spanned<String>,
     /// Whether it writes or reads its topics.
     pub kind: ConnectorKind,
-    /// The topics that a source writes or a sink reads; not empty.
+    /// The topics that a source writes or a sink reads; empty if they are not known.
     pub topics: Vec<Spanned<TopicId>>,
     /// The dead-letter topic of a sink.
     pub dead_letters: Option<Spanned<TopicId>>,

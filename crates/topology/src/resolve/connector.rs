@@ -19,6 +19,7 @@ use crate::ir::{
 };
 use crate::secret::name::Certainty;
 use crate::source::{Sources, Spanned};
+use crate::syntax::Kind;
 
 /// The limit for `tasks`, which is far more than any connector needs.
 const MAX_TASKS: u32 = 10_000;
@@ -163,8 +164,24 @@ fn direction<'t>(
                 .help("remove one of the two"),
         );
     }
+    let has_regex = || match fields.get("config").map(|config| config.value.kind()) {
+        Some(Kind::Mapping(entries)) => entries.iter().any(|(key, _)| key.text() == "topics.regex"),
+        _ => false,
+    };
+    let is_empty = matches!(field.value.kind(), Kind::Sequence(items) if items.is_empty());
+    if is_empty && (kind == ConnectorKind::Source || has_regex()) {
+        findings.push(unknown_topics(&field));
+        return Some((kind, Vec::new()));
+    }
     let found = list(&field, topics, findings)?;
     (!found.is_empty()).then_some((kind, found))
+}
+
+fn unknown_topics(field: &Field<'_>) -> Diagnostic {
+    Diagnostic::warning("connector::unknown-topics", format!("the topics of {} are not declared", field.subject))
+        .label(field.key.location(), "the list is empty")
+        .note("Its topics are not created, get no ACLs, and are not checked against its converters.")
+        .help("declare them under `topics`, and list them here")
 }
 
 fn plugin(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Option<Spanned<Plugin>> {

@@ -24,6 +24,7 @@ fn a_rename_must_be_accepted_and_the_last_connector_is_deleted() {
     let variables = [("TOPOLOGY_ANY_PORT", "1"), ("TOPOLOGY_NO_CONSOLE", "1")];
     let mut up = Up::start_with(folder.path(), &[], &variables);
     up.wait_for("in another terminal shows more", 0, 300);
+    assert!(!folder.path().join("generated").exists());
     let run = |arguments: &[&str], code| {
         binary::run_with(folder.path(), arguments, &variables).expect_code(code).transcript()
     };

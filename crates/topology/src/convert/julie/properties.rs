@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::access::{Acl, Resource};
 use crate::convert::draft::Draft;
 use crate::convert::node::{Key, Kind, Node, Section};
-use crate::source::{FileId, Location};
+use crate::source::FileId;
 
 /// The synthetic key under which [`parse`] nests the properties. No YAML file of JulieOps has this key.
 const ROOT: &str = ".properties";
@@ -119,46 +119,11 @@ impl Properties {
     }
 }
 
-/// Parses the format of `java.util.Properties`.
+/// Parses a properties file.
 pub(in crate::convert) fn parse(file: FileId, text: &str) -> Node {
-    let mut entries = Vec::new();
-    let (mut lines, mut offset) = (text.split_inclusive('\n'), 0);
-    while let Some(line) = lines.next() {
-        let place = Location { file, span: schema::Span::from(offset..offset + line.trim_end().len()) };
-        offset += line.len();
-        let mut logical = line.trim().to_owned();
-        if logical.is_empty() || logical.starts_with(['#', '!']) {
-            continue;
-        }
-        while (logical.len() - logical.trim_end_matches('\\').len()) % 2 == 1 {
-            logical.pop();
-            let Some(next) = lines.next() else { break };
-            offset += next.len();
-            logical += next.trim();
-        }
-        let (key, rest) = logical.split_at(logical.find(['=', ':', ' ', '\t']).unwrap_or(logical.len()));
-        let value = rest.trim_start().strip_prefix(['=', ':']).unwrap_or(rest).trim_start();
-        entries.push((Key { place, text: key.to_owned() }, Node::word(place, unescape(value))));
-    }
+    let entries = crate::convert::properties::parse(file, text).into_iter();
+    let entries = entries.map(|(key, value)| (key.clone(), Node::word(key.place, value))).collect();
     let place = crate::convert::start(file);
     let root = (Key { place, text: ROOT.to_owned() }, Node { place, kind: Kind::Map(entries) });
     Node { place, kind: Kind::Map(vec![root]) }
-}
-
-fn unescape(value: &str) -> String {
-    let (mut text, mut letters) = (String::new(), value.chars());
-    while let Some(letter) = letters.next() {
-        text.extend(match if letter == '\\' { letters.next() } else { None } {
-            None => Some(letter),
-            Some('t') => Some('\t'),
-            Some('n') => Some('\n'),
-            Some('r') => Some('\r'),
-            Some('u') => {
-                let code = u32::from_str_radix(&letters.by_ref().take(4).collect::<String>(), 16).ok();
-                code.and_then(char::from_u32).or(Some(char::REPLACEMENT_CHARACTER))
-            }
-            escaped => escaped,
-        });
-    }
-    text
 }
