@@ -26,6 +26,17 @@ pub(crate) struct LastFlows {
     pub(crate) unread: BTreeSet<String>,
 }
 
+/// The record that stores a flow in a changelog.
+pub(crate) fn changelog_record(topic: String, flow: &FlowRecord) -> NewRecord {
+    NewRecord {
+        topic,
+        partition: Some(0),
+        key: Some(KEY.to_vec()),
+        value: Some(flow.to_bytes()),
+        ..NewRecord::default()
+    }
+}
+
 /// Searches these changelogs for their last flow records.
 pub(crate) async fn last(cluster: &Cluster, changelogs: Vec<String>) -> LastFlows {
     let (mut searches, mut unread) = (BTreeMap::new(), changelogs.iter().cloned().collect::<BTreeSet<_>>());
@@ -65,13 +76,7 @@ pub(crate) fn note_reset(context: &ClusterContext, topology: &Topology, service:
     let noted = |(topic, mut record): (String, FlowRecord)| {
         let applies = flow.shares_manifest_with(&record)
             && (record.group == flow.group || !record.sinks.is_disjoint(&flow.sinks));
-        (applies && record.reset_groups.insert(flow.group.clone())).then(|| NewRecord {
-            topic,
-            partition: Some(0),
-            key: Some(KEY.to_vec()),
-            value: Some(record.to_bytes()),
-            ..NewRecord::default()
-        })
+        (applies && record.reset_groups.insert(flow.group.clone())).then(|| changelog_record(topic, &record))
     };
     interrupt::block_on(async {
         let records: Vec<NewRecord> =

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 
-use codec::flow_record::{CHANGELOG_SUFFIX, FlowRecord, KEY};
+use codec::flow_record::{CHANGELOG_SUFFIX, FlowRecord};
 use codec::internal::dropped::DroppedStages;
 use records::offsets::Commit;
 use records::partitions::PartitionId;
@@ -62,13 +62,7 @@ impl ProcessorMigration<'_> {
         let rewritten = |(topic, mut record): (String, FlowRecord)| {
             let mut dropped = DroppedStages::default();
             dropped.take_from_record(&flow, &mut record);
-            (!dropped.0.is_empty()).then(|| NewRecord {
-                topic,
-                partition: Some(0),
-                key: Some(KEY.to_vec()),
-                value: Some(record.to_bytes()),
-                ..NewRecord::default()
-            })
+            (!dropped.0.is_empty()).then(|| flow_records::changelog_record(topic, &record))
         };
         interrupt::block_on(async {
             let LastFlows { records, unread } = flow_records::last(&self.context.cluster, changelogs).await;

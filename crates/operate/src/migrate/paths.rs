@@ -18,7 +18,7 @@ mod handover;
 
 use std::collections::BTreeMap;
 
-use codec::flow_record::{FlowRecord, KEY};
+use codec::flow_record::FlowRecord;
 use provision::Plan;
 use provision::plan::Notice;
 use records::Writer;
@@ -30,8 +30,8 @@ use topology::ir::Cluster;
 use crate::context::ClusterContext;
 use crate::event::Observer;
 use crate::failure::Failure;
-use crate::interrupt;
 use crate::plan::paths;
+use crate::{flow_records, interrupt};
 
 /// A change of paths that has been planned, but not started.
 #[derive(Debug)]
@@ -142,13 +142,9 @@ impl<'a> PathMigration<'a> {
     fn write_records(&self) -> Result<(), Failure> {
         let existing = self.context.client.topics()?;
         let records = self.records.values().flat_map(|flow| {
-            flow.changelogs_on_cluster().filter(|topic| existing.contains(topic)).map(|topic| NewRecord {
-                topic,
-                partition: Some(0),
-                key: Some(KEY.to_vec()),
-                value: Some(flow.to_bytes()),
-                ..NewRecord::default()
-            })
+            flow.changelogs_on_cluster()
+                .filter(|topic| existing.contains(topic))
+                .map(|topic| flow_records::changelog_record(topic, flow))
         });
         let records: Vec<NewRecord> = records.collect();
         interrupt::block_on(async { Ok(Writer::connect(&self.context.cluster)?.write(&records, |_| {}).await?) })
