@@ -111,7 +111,7 @@ pub(super) async fn migrate(
     }
     read_ahead::read(&mut partitions, ahead, &driver).await?;
     partition::windows::share_boundaries(&mut partitions);
-    let mut derived = Box::pin(DerivedRows::compute(processor, &partitions, &driver)).await?;
+    let mut derived = Box::pin(DerivedRows::compute(processor, &mut partitions, &driver)).await?;
     let mut stores = match group {
         Some(group) => commit((group, &missed), (&partitions, derived.as_mut()), losses, &driver).await?,
         None => block_in_place(|| convert(&partitions, None, &driver))?,

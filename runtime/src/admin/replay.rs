@@ -56,7 +56,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{Recovery, RecreatedSource, Rewrite};
 use crate::streams::watermark::ends::Offsets;
-pub(super) use base_rows::is_readable;
+pub(super) use base_rows::{BaseRows, is_readable};
 pub(super) use derive::DerivedRows;
 use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};

@@ -14,10 +14,12 @@ use topology_codec::state_schema::{SCHEMA_KEY, StateSchema, WRITER_KEY};
 
 use super::{disk_error, needs_rebuild};
 use crate::admin::driver::error;
+use crate::admin::replay::BaseRows;
 use crate::admin::writer::StateRecord;
 use crate::engine::RawRecord;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::{STORE_KEY, with_added_keys};
+use crate::streams::erased::StateType;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::elements::ElementStore;
@@ -33,6 +35,8 @@ pub(in crate::admin) struct DeclaredStore {
     pub(super) identity: StateIdentity,
     pub(super) schema: Option<StoreSchema>,
     pub(super) keys: Option<KeyLayout>,
+    /// The state that has the store, if other stages can be derived from its rows.
+    pub(super) base_type: Option<StateType>,
     pub(super) window_fingerprint: Option<u32>,
 }
 
@@ -49,6 +53,8 @@ pub(in crate::admin) struct PartitionMigration {
 struct StoredContent {
     /// The accumulators and elements, each preceded by its timestamp; `None` unless they are rewritten.
     entries: Option<ScratchStore>,
+    /// The rows for a derivation, if they are not rewritten.
+    rows: Option<BaseRows>,
     log: rewrite::LogSummary,
     has_elements: bool,
     schemas: BTreeMap<Vec<u8>, StateSchema>,
@@ -67,13 +73,22 @@ impl PartitionMigration {
         Self { store, partition, migration, recorded, content: StoredContent::default() }
     }
 
-    /// Creates the temporary store, if one is needed. Call it before the first record.
-    pub(super) fn open(&mut self, directory: &StateDirectory) -> io::Result<()> {
+    /// Creates the temporary store, if this one of `count` partitions needs one. Call it before the first record.
+    pub(super) fn open(&mut self, directory: &StateDirectory, count: usize) -> io::Result<()> {
         if self.migration.rewrites_values() {
             let name = format!("{}-{}.migrate", self.store.changelog, self.partition);
             self.content.entries = Some(ScratchStore::open(directory, &name)?);
+        } else if let Some(state_type) = self.store.base_type.filter(|_| self.migration.derivation.is_some()) {
+            // The derived stores need the other half of the memory.
+            let rows = BaseRows::new((self.store.changelog, state_type), self.partition, directory, 2 * count);
+            self.content.rows = Some(rows);
         }
         Ok(())
+    }
+
+    /// The unchanged rows, if they were collected for a derivation.
+    pub(in crate::admin) fn take_rows(&mut self) -> Option<BaseRows> {
+        self.content.rows.take()
     }
 
     /// Takes over what `earlier` has read of the same partition, in place of [`open`](Self::open).
@@ -84,6 +99,9 @@ impl PartitionMigration {
     pub(super) fn observe(&mut self, raw: &RawRecord<'_>) -> Result<(), ServiceError> {
         let key = raw.key.unwrap_or_default();
         self.content.log.observe(raw);
+        if let Some(rows) = &mut self.content.rows {
+            rows.observe(key, raw.value, raw.timestamp);
+        }
         if key == checkpoint::KEY {
             let checkpoint = raw.value.map(Checkpoint::read).transpose().map_err(|_| self.unreadable())?;
             self.content.checkpoint = checkpoint.unwrap_or_default();

@@ -79,8 +79,8 @@ impl PartitionRead {
         let settings = driver.service.settings();
         let path = settings.state_dir().map_or_else(temp_dir, Path::to_owned);
         let directory = StateDirectory::new(path, Budget::new(settings.state_memory()));
-        partitions.iter_mut().try_for_each(|one| one.open(&directory)).map_err(disk_error)?;
         let names = names(partitions);
+        partitions.iter_mut().try_for_each(|one| one.open(&directory, names.len())).map_err(disk_error)?;
         let reader = blocking(|| MergingReader::open(&driver.config, &names))?;
         Ok(Self { names, logs: blocking(|| reader.logs())?, reader })
     }

@@ -199,6 +199,7 @@ fn declared(processor: &Processor, store: &StoreIdentity) -> DeclaredStore {
         identity: store.resolve(&processor.application.enrich_config.settings),
         schema: processor.streams.schemas.iter().find(|schema| schema.changelog == changelog).cloned(),
         keys: layouts.find(|(topic, _)| *topic == changelog).and_then(|(_, layout)| *layout),
+        base_type: processor.streams.derivable.iter().find(|it| it.base == changelog).map(|it| it.state_type),
         window_fingerprint: processor.streams.windowed.iter().find(|store| store.0 == changelog).map(|store| store.1),
     }
 }

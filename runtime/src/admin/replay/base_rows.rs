@@ -29,7 +29,7 @@ use crate::streams::state::store::RESERVED_PREFIX;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// One partition of the store.
-pub(super) struct BaseRows {
+pub(in crate::admin) struct BaseRows {
     changelog: &'static str,
     partition: i32,
     state_type: StateType,
@@ -54,7 +54,7 @@ pub(in crate::admin) async fn is_readable(
     driver: &Driver<MigrateRequest>,
 ) -> Result<bool, ServiceError> {
     let Some(store) = processor.streams.state_types.iter().find(|store| store.0 == changelog) else { return Ok(true) };
-    for rows in restore(*store, &[], &scratch_directory(driver), driver).await?.into_values() {
+    for rows in restore(*store, &mut [], &scratch_directory(driver), driver).await?.into_values() {
         match block_in_place(|| rows.each(|_, _| Ok(()))) {
             Err(ServiceError::Record { .. }) => return Ok(false),
             other => other?,
@@ -74,10 +74,12 @@ pub(super) fn scratch_directory(driver: &Driver<MigrateRequest>) -> StateDirecto
 /// Restores all partitions of a store, with the rows that `migrations` leave in them.
 pub(super) async fn restore(
     (changelog, state_type): (&'static str, StateType),
-    migrations: &[PartitionMigration],
+    migrations: &mut [PartitionMigration],
     directory: &StateDirectory,
     driver: &Driver<MigrateRequest>,
 ) -> Result<BTreeMap<i32, BaseRows>, ServiceError> {
+    let own = migrations.iter_mut().filter(|one| one.store.changelog == changelog);
+    let collected: BTreeMap<i32, BaseRows> = own.filter_map(|one| Some((one.partition, one.take_rows()?))).collect();
     let rewritten = migrations.iter().filter(|one| one.store.changelog == changelog && one.migration.rewrites_values());
     let rewritten: BTreeMap<i32, &PartitionMigration> = rewritten.map(|one| (one.partition, one)).collect();
     let mut unchanged = driver.partitions(&[changelog])?;
@@ -85,7 +87,8 @@ pub(super) async fn restore(
         (partition, BaseRows::new((changelog, state_type), partition, directory, unchanged.len()))
     };
     let mut all: BTreeMap<i32, BaseRows> = unchanged.iter().map(empty).collect();
-    unchanged.retain(|(_, partition)| !rewritten.contains_key(partition));
+    unchanged.retain(|(_, partition)| !rewritten.contains_key(partition) && !collected.contains_key(partition));
+    all.extend(collected);
     let observe = |raw: &RawRecord<'_>| {
         if let Some(rows) = all.get_mut(&raw.partition) {
             rows.observe(raw.key.unwrap_or_default(), raw.value, raw.timestamp);
@@ -145,7 +148,7 @@ impl Description {
 
 impl BaseRows {
     /// One of `count` partitions that share the memory budget of `directory`.
-    pub(super) fn new(
+    pub(in crate::admin) fn new(
         (changelog, state_type): (&'static str, StateType),
         partition: i32,
         directory: &StateDirectory,
@@ -162,7 +165,7 @@ impl BaseRows {
         }
     }
 
-    pub(super) fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
+    pub(in crate::admin) fn observe(&mut self, key: &[u8], value: Option<&[u8]>, time: Option<i64>) {
         self.description.observe(key, value);
         self.has_elements |= ElementStore::owns(key);
         if let Ok(values) = &mut self.values

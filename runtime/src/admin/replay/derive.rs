@@ -71,7 +71,7 @@ impl DerivedRows {
     /// Recomputes the branches that these migrations affect, from the rows as they leave them; `None` if there are none.
     pub(in crate::admin) async fn compute(
         mut processor: Processor,
-        partitions: &[PartitionMigration],
+        partitions: &mut [PartitionMigration],
         driver: &Driver<MigrateRequest>,
     ) -> Result<Option<Self>, ServiceError> {
         let derivations = partitions.iter().flat_map(|one| &one.migration.derivation);
@@ -156,7 +156,7 @@ impl<'d> Recomputation<'d, MigrateRequest> {
     async fn run(
         processor: Processor,
         branches: &[DerivableBranch],
-        partitions: &[PartitionMigration],
+        partitions: &mut [PartitionMigration],
         driver: &'d Driver<MigrateRequest>,
     ) -> Result<StateDiff, ServiceError> {
         let mut topics: Vec<_> = branches.iter().flat_map(|branch| &branch.results).map(|(_, topic)| *topic).collect();
