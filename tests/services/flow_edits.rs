@@ -42,6 +42,7 @@ pub(crate) use paths::{
 use remedy::Remedy;
 pub(crate) use resets::{
     a_plan_and_a_reset_count_the_deleted_records_of_a_source, a_reset_names_the_stores_that_would_count_again,
+    a_reset_needs_no_confirmation_if_the_stores_ignore_repeats,
 };
 
 const MANIFEST: &str = "\

@@ -185,6 +185,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_stage_whose_changelog_was_deleted_returns_with_empty_state,
         a_replay_after_a_recreated_source_requires_confirmation,
         a_reset_names_the_stores_that_would_count_again,
+        a_reset_needs_no_confirmation_if_the_stores_ignore_repeats,
         a_plan_and_a_reset_count_the_deleted_records_of_a_source,
         a_holding_stage_cannot_leave_with_all_sources,
         a_holding_stage_cannot_leave_after_the_offsets_have_expired,

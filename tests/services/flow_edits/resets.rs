@@ -18,6 +18,14 @@ pub(crate) fn a_reset_names_the_stores_that_would_count_again() {
     assert_eq!(admin::committed_offset(&shop.cluster, "shop-q", "a", 0), Some(0));
 }
 
+pub(crate) fn a_reset_needs_no_confirmation_if_the_stores_ignore_repeats() {
+    let maximum = processor("p", "y", "aggregate: max(event), into: long", "x");
+    let shop = Shop::after(&[processor("q", "a", COPY, "y"), maximum]);
+    let reset = shop.run(&["processors", "reset", "q"]).expect_code(0);
+    binary::assert_contains(&reset.stderr, &["`y` will get the results of 1 offset of `a` again"]);
+    assert_eq!(admin::committed_offset(&shop.cluster, "shop-q", "a", 0), Some(0));
+}
+
 pub(crate) fn a_plan_and_a_reset_count_the_deleted_records_of_a_source() {
     const LOST: &str = "has lost its earliest records (1 of its offsets)";
     let shop = Shop::after(&[processor("p", "a", COUNT, "x")]);
