@@ -1,6 +1,7 @@
 //! Tests Kafka Connect connectors.
 
 mod acls;
+mod equality;
 mod faults;
 mod import;
 mod project;

@@ -34,6 +34,7 @@ const LOGGING: &str = "logger.worker.name=org.apache.kafka.connect.runtime.Worke
 #[derive(Debug)]
 pub struct Connect {
     process: ChildGuard,
+    spec: ProcessSpec,
     port: u16,
     folder: TempDir,
 }
@@ -62,6 +63,28 @@ impl Connect {
 
     /// Like [`Self::start`], with more worker properties.
     pub fn start_with(bootstrap_servers: &str, properties: BTreeMap<String, String>) -> Self {
+        Self::with_plugins(bootstrap_servers, properties, vec![file_plugin()])
+    }
+
+    /// Like [`Self::start_with`], with Debezium's connectors of these names and versions in place of `connect-file`.
+    pub fn with_debezium(
+        bootstrap_servers: &str,
+        properties: BTreeMap<String, String>,
+        connectors: &[(&str, &str)],
+    ) -> Self {
+        let plugin = |(name, version): &(&str, &str)| {
+            Plugin::Maven(Artifact {
+                group: "io.debezium".to_owned(),
+                artifact: format!("debezium-connector-{name}"),
+                version: (*version).to_owned(),
+                extension: "tar.gz".to_owned(),
+                classifier: Some("plugin".to_owned()),
+            })
+        };
+        Self::with_plugins(bootstrap_servers, properties, connectors.iter().map(plugin).collect())
+    }
+
+    fn with_plugins(bootstrap_servers: &str, properties: BTreeMap<String, String>, plugins: Vec<Plugin>) -> Self {
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
         let defaults = [
             ("key.converter", STRING_CONVERTER),
@@ -77,12 +100,12 @@ impl Connect {
             port,
             group: "connect".to_owned(),
             topics: ["configs", "offsets", "status"].map(|content| format!("connect-{content}")),
-            plugins: vec![file_plugin()],
+            plugins,
             config: defaults.iter().map(owned).chain(properties).collect(),
             variables: BTreeMap::new(),
         };
         let spec = prepare(&worker, &folder);
-        let mut connect = Self { process: spawn(&spec, &folder), port, folder };
+        let mut connect = Self { process: spawn(&spec, &folder), spec, port, folder };
         connect.wait_until_healthy();
         connect
     }
@@ -116,6 +139,13 @@ impl Connect {
     /// The process id.
     pub fn pid(&self) -> u32 {
         self.process.pid()
+    }
+
+    /// Kills the worker, starts it again, and waits until it is healthy.
+    pub fn kill_and_restart(&mut self) {
+        self.process.kill();
+        self.process = spawn(&self.spec, &self.folder);
+        self.wait_until_healthy();
     }
 
     /// The output of the worker.
