@@ -265,6 +265,25 @@ fn another_framing_is_a_change_of_format() {
 }
 
 #[test]
+fn a_plain_json_key_changes_with_its_framing_and_the_order_of_its_properties() {
+    let manifest = "topology: desk\nversion: 1\nschemas: { id: id.json }\n\
+                    topics: { notes: { key: id, key_framing: none, value: string } }\n";
+    let schema = |[first, second]: [&str; 2], title: &str| {
+        let properties = format!(r#""{first}": {{"type": "string"}}, "{second}": {{"type": "string"}}"#);
+        format!(r#"{{"title": "{title}", "type": "object", "properties": {{{properties}}}, "required": ["a", "b"]}}"#)
+    };
+    let project = folder(&[("topology.yaml", manifest), ("id.json", &schema(["a", "b"], "Id"))]);
+    commit_all(project.path());
+    let findings = |file: &str, text: String| {
+        fs::write(project.path().join(file), text).expect("the directory is writable");
+        binary::run(project.path(), &["lint", "--against", "HEAD"]).transcript()
+    };
+    assert!(findings("id.json", schema(["b", "a"], "Id")).contains("topic::encoding-changed"));
+    assert!(!findings("id.json", schema(["a", "b"], "Key")).contains("topic::encoding-changed"));
+    assert!(findings("topology.yaml", manifest.replace("none", "confluent")).contains("this was `key_framing: none`"));
+}
+
+#[test]
 fn the_workflow_of_a_new_project_runs_the_tests_of_the_manifest() {
     let directory = folder(&[]);
     binary::run(directory.path(), &["new", "shop", "--language", "none"]).expect_code(0);

@@ -18,6 +18,7 @@ mod handlers;
 mod kafka;
 mod manifest_tests;
 mod operations;
+mod plain_keys;
 mod processors;
 mod replicas;
 mod revenue;
@@ -110,6 +111,7 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
     }
     parcels_kafka { formats::every_format_is_exchanged_on_apache_kafka }
     warehouse { warehouse::joins_follow_updates_of_referenced_rows }
+    plain_keys { plain_keys::joins_find_every_row_after_a_new_column_and_new_partitions }
     bank { bank::account_state_matches_its_event_history }
     revenue { revenue::row_changes_reach_the_target_table_through_a_crash_of_the_worker }
     revenue_kafka { revenue::connectors_resume_and_are_added_on_apache_kafka }

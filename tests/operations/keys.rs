@@ -113,6 +113,24 @@ fn another_format_is_a_risk_until_the_newest_record_has_it() {
 }
 
 #[test]
+fn a_plain_json_key_has_the_bytes_of_kafka_connect_in_every_version_of_its_schema() {
+    let project = TestProject::start();
+    project.write_note("Struct{page=a}");
+    project.replace_in("topology.yaml", "notes:   { key: string", "notes:   { key: visit, key_framing: none");
+    project.expect_plan(0, MOVES);
+    project.redeclare(&[]);
+    project.write_note(r#"{"seconds": 1.0, "page": "ü\u001f😀\\u00ff\n"}"#);
+    let key = |format: &str| {
+        let tail = ["topic", "tail", "notes", "--from", "earliest", "--until-end", "--key-deserializer", format];
+        project.lines(&tail)[1]["key"].clone()
+    };
+    assert_eq!(key("text"), r#"{"page":"ü\u001F\uD83D\uDE00\\u00ff\n","seconds":1}"#);
+    assert_eq!(key("auto")["seconds"], 1);
+    project.replace_in("schemas/visit.json", r#""title""#, r#""description": "A visit.", "title""#);
+    project.expect_no_risk();
+}
+
+#[test]
 fn a_new_registry_serves_any_key_version_while_the_encoding_is_the_same() {
     let cases = [
         ("refund", "proto", r#"{"order": "o1"}"#, ("}\n", "}\nmessage Other {}\n"), ("int64", "int32")),

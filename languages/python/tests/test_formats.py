@@ -62,6 +62,14 @@ def test_plain_json_is_typed_without_a_registry() -> None:
         binding.encode_value({"lives": 9})
 
 
+def test_a_plain_json_key_has_the_bytes_of_kafka_connect() -> None:
+    schema = shapes.JsonSchema(Contract("Cat", "{}"), shapes.Object(Cat, {"lives": shapes.SIGNED, "name": shapes.ANY}))
+    binding = Topic[Any, str]("t", schema, "string").bind(CONFIG)
+    key = Cat(9, "ü\x1f😀\\u00ff\n")
+    assert binding.encode_key(key) == r'{"lives":9,"name":"ü\u001F\uD83D\uDE00\\u00ff\n"}'.encode()
+    assert binding.decode_key(binding.encode_key(key)) == key
+
+
 @dataclasses.dataclass
 class Dog:
     lives: int

@@ -9,6 +9,7 @@ use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{Payload, Stage};
 use crate::rust::RustType;
+use crate::rust::record::{self, RecordField};
 
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {
@@ -85,7 +86,25 @@ fn key_help(key: Payload, types: &Types<'_>) -> String {
             "write an expression of type `{}`",
             types.rust.display(types.wrapped(&expected).unwrap_or(&expected))
         ),
-        (_, None) => "write a record of the key schema".to_owned(),
+        (_, None) => match &plain_properties(key, types)[..] {
+            [] => "write a record of the key schema".to_owned(),
+            [only] => format!("write a value of the key's property `{}`", only.name),
+            all => {
+                let names: Vec<&str> = all.iter().map(|property| property.name.as_str()).collect();
+                format!("write a tuple of the key's properties, `({})`", names.join(", "))
+            }
+        },
+    }
+}
+
+/// The properties of a plain JSON key, whose values convert to it.
+fn plain_properties(key: Payload, types: &Types<'_>) -> Vec<RecordField> {
+    let topology = types.topology;
+    match key {
+        Payload::Schema(id) if topology.is_plain_key(key) => {
+            record::fields(&topology[id], &topology.avro).unwrap_or_default()
+        }
+        _ => Vec::new(),
     }
 }
 
@@ -94,9 +113,15 @@ fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
         (Payload::String, _) => is_displayed(value, types),
         (_, Some(expected)) => converts(value, &expected) != Some(false) || may_wrap(value, &expected, types),
         // A key with several schemas accepts only an Avro record. A Protobuf or JSON key with fields never accepts a
-        // primitive value, unless it is plain JSON.
+        // primitive value, unless it is plain JSON with one property.
         (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
-        (_, None) => types.has_no_fields(key) || types.topology.is_plain_key(key),
+        (_, None) => match &plain_properties(key, types)[..] {
+            [RecordField { rust_type: Some(expected @ (RustType::I64 | RustType::String)), .. }] => {
+                converts(value, expected) != Some(false)
+            }
+            [_] => true,
+            _ => types.has_no_fields(key),
+        },
     }
 }
 

@@ -86,3 +86,19 @@ fn plain_json_is_refused_wherever_a_schema_id_is_needed() {
         assert!(codes(topic, producer, consumer).contains(&"topic::needs-framing"), "{topic} {producer} {consumer}");
     }
 }
+
+#[test]
+fn plain_json_keys_have_one_json_schema_and_no_schema_id_in_any_topic() {
+    let is_refused = |plain: &str, other: &str| {
+        let section = format!(
+            "schemas: {{ id: untitled.json }}\n\
+             topics: {{ a: {{ value: string, key_framing: none, {plain} }}, b: {{ value: id, {other} }} }}\n"
+        );
+        codes(&section).contains(&"topic::needs-framing")
+    };
+    assert!(!is_refused("key: id", "key: id, key_framing: none"));
+    assert!(is_refused("key: id", "key: id"));
+    for plain in ["key: string", "key: id, key_version: 1", "key: id, validate: true"] {
+        assert!(is_refused(plain, ""), "{plain}");
+    }
+}

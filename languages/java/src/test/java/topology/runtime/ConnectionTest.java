@@ -57,6 +57,15 @@ class ConnectionTest {
     }
 
     @Test
+    void aPlainJsonKeyHasTheBytesOfKafkaConnect() {
+        Format<String> json =
+                Format.plainJson(SchemaType.json(CONTRACT, JsonReader::readString, JsonWriter::writeString));
+        Topic<String, String> topic = new Topic<>("notes", json, json, 2000);
+        byte[] key = connection().bind(topic).keySerializer().serialize("", "ü\037😀\\u00ff\n");
+        assertEquals("\"ü\\u001F\\uD83D\\uDE00\\\\u00ff\\n\"", Utf8.decode(key, 0, key.length));
+    }
+
+    @Test
     void reportsAllProblemsAtOnceWithoutSecrets() {
         String[] pairs = {
             "LOGS=info",
