@@ -4,6 +4,7 @@ mod acls;
 mod equality;
 mod faults;
 mod import;
+mod mirror;
 mod project;
 mod rebalance;
 mod status;

@@ -24,7 +24,10 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             .and_then(|()| baseline::add_findings(&mut project, revision, Promise::default()))
             .inspect_err(|_| scope.terminal.findings(&project.sources, &project.diagnostics))?;
     }
-    if let Some(topology) = &project.topology {
+    // Without the schema of a table, every row in a test would be a further error.
+    let lacks_types =
+        project.has_errors() && project.diagnostics.iter().any(|it| it.code == "connector::untyped-table");
+    if let Some(topology) = project.topology.as_ref().filter(|_| !lacks_types) {
         project.diagnostics.extend(operate::testing::validate(&topology.with_environment(None))?);
         project.diagnostics.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     }

@@ -31,6 +31,7 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     };
     let was_checked = |code: &str| is_whole && !needs_revision(code) && !is_granted(code);
     findings = allowance::remove_allowed(topology, findings, was_checked);
+    topology.damage.blame_untyped_tables(&mut findings);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);
     }

@@ -189,7 +189,8 @@ fn yaml_key(name: &str) -> String {
 fn write_values(text: &mut String, indent: &str, values: &[Setting]) {
     let lines: Vec<String> =
         values.iter().map(|setting| format!("{}: {}", yaml_key(&setting.key), setting.value)).collect();
-    let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();
+    // One long value, such as a schema, must not push all comments out of sight.
+    let width = lines.iter().map(|line| line.chars().count()).filter(|width| *width <= 160).max().unwrap_or_default();
     for (line, setting) in lines.iter().zip(values) {
         *text += &format!("{indent}{line:width$}  # {}\n", setting.origin());
     }
@@ -264,7 +265,7 @@ impl Builder<'_> {
         let name = self.topology.connector_principal(connector).to_string();
         let mut values = vec![self.setting("principal", name, location(principal).map(origin))];
         for (key, text) in self.topology.connector_config(connector) {
-            let written = connector.config.get(&key).map(|entry| entry.key);
+            let written = connector.config.get(&key).filter(|_| !connector.derives(&key)).map(|entry| entry.key);
             let value = if text.reveals_secret(&key) { "<secret>" } else { text.written() };
             let setting =
                 self.setting(&format!("config.{key}"), value, Some(origin(written.unwrap_or(connector.declared))));

@@ -29,6 +29,7 @@ mod internal;
 mod service;
 mod config_text;
 mod connector;
+mod capture;
 mod connect;
 mod source_model;
 mod sink;
@@ -80,6 +81,8 @@ pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
 };
 pub(crate) use boundary::{Action, Boundaries, DelegatedScope, Delegation};
+pub(crate) use capture::Mirror;
+pub use capture::{Capture, CapturedTable};
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
 pub use config_text::{ConfigPart, ConfigReference, ConfigText};
 pub use connect::{Connect, ConnectProvider};

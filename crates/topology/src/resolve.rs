@@ -14,6 +14,7 @@
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
+//! * [`tables`]: the topics and schemas that the tables of a source imply.
 //! * [`implementation`]: services without a stub; [`overrides`]: values that differ by environment.
 //! * [`hosting`]: services that run in the process of another.
 //! * [`presence`]: topics and services that exist only in some environments.
@@ -33,6 +34,7 @@ mod section;
 mod declared;
 mod allowance;
 mod environment;
+mod tables;
 mod contract;
 mod topic;
 mod setting;
@@ -79,7 +81,7 @@ use crate::grammar::MANIFEST;
 use crate::grammar::word::Grammar;
 use crate::ir::{Extensions, Layers, Payload, Topology};
 use crate::name::TopologyName;
-use crate::source::Spanned;
+use crate::source::{Sources, Spanned};
 use crate::syntax::Tree;
 
 /// Resolves as much of a manifest as possible; `None` if the manifest is not a mapping.
@@ -120,11 +122,13 @@ fn resolve_with(
         roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
     let defaults = topic::defaults(root.get("defaults"), findings);
     let internal_retention = internal::defaults(root.get("defaults"), findings);
-    let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
+    let connectors = roots.section("connectors", "connector", findings);
+    let tables = tables::resolve(&connectors, project.sources, findings);
+    let contracts = contract::resolve(&roots.section("schemas", "schema", findings), &tables, project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
     let topic::Topics { list: topics, settings, key_versions, unframed_keys, declared, only_in } =
-        topic::resolve(&section, (&defaults, fallback), &contracts, &mut choices, findings);
+        topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
         topology: &name.value,
@@ -134,7 +138,8 @@ fn resolve_with(
         choices: &choices,
     };
     let services = Services::resolve(&roots, &scope, project, findings);
-    let connectors = Connectors::resolve(&roots, (&declared, &services.declared), project.sources, findings);
+    let connectors =
+        Connectors::resolve((&connectors, &tables), (&declared, &services.declared), project.sources, findings);
     let targets =
         overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
     let (mut environments, mut extensions, indexes) =
@@ -142,6 +147,7 @@ fn resolve_with(
     let mut known =
         Environments { roots: &roots, list: &mut environments, extensions: &mut extensions, names: &indexes };
     presence::resolve((&only_in, &services.only_in, &connectors.only_in), known.list, &indexes, findings);
+    connectors.distinguish(&mut known);
     let schema_settings = contract::overrides::resolve(&contracts, &mut known, findings);
     let names = policy::Names {
         environments: &indexes,
@@ -153,7 +159,6 @@ fn resolve_with(
     };
     let (policies, policy_extensions) =
         policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
-    let exempt_principals = names.principals.into_inner();
     let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
     let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
@@ -175,7 +180,7 @@ fn resolve_with(
         access,
         budget,
         policies,
-        exempt_principals,
+        exempt_principals: names.principals.into_inner(),
         boundaries: Arc::new(boundaries),
         allowances,
         services: services.list,
@@ -205,11 +210,23 @@ fn resolve_with(
         with_untyped_topics: None,
         name_lock: Arc::default(),
     };
+    Some(finish(topology, (tree, included, &roots), project.sources, findings))
+}
+
+/// The steps that need the whole topology.
+fn finish(
+    mut topology: Topology,
+    (tree, included, roots): (&Tree<'_>, &[Included<'_>], &Roots<'_>),
+    sources: &Sources,
+    findings: &mut Findings,
+) -> Topology {
+    topology.configure_connectors();
     language::check_names(&topology, findings);
     hosting::check(&topology, findings);
     internal::explain_references(&topology, findings);
-    let damage = Arc::new(damage::assess((tree, included), &topology, project.sources, findings));
-    Some(Topology { damage, ..topology })
+    let mut damage = damage::assess((tree, included), &topology, sources, findings);
+    damage.untyped_flows = tables::report_untyped(roots, &topology, findings);
+    Topology { damage: Arc::new(damage), ..topology }
 }
 
 /// The name of the topology. A missing or invalid name is replaced by a placeholder, so that the rest can be checked.

@@ -14,6 +14,9 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         // A renamed topic is compared too, because `was` copies the records without converting them.
         let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;
         let (before, now) = (previous.payload(side).value, topic.payload(side));
+        if is_table_json(old, previous, side) && is_table_json(new, topic, side) {
+            return None;
+        }
         let is_reframed = old.is_unframed(previous, side) != new.is_unframed(topic, side);
         let format: &str = match before {
             Payload::String => "string",
@@ -36,4 +39,10 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         })
     };
     new.managed_topics().flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]).filter_map(finding).collect()
+}
+
+/// Whether one side of a topic is the JSON of a table, whose bytes are the same with and without schema files.
+fn is_table_json(topology: &Topology, topic: &Topic, side: Side) -> bool {
+    (topic.payload(side).value == Payload::String || topology.is_unframed(topic, side))
+        && topology.captured_tables().any(|table| topology[table.topic].name == topic.name)
 }

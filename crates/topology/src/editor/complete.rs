@@ -68,12 +68,13 @@ impl Project {
             let others: Vec<_> = others.map(|other| Outline::of(self.text(other))).collect();
             let outlines: Vec<_> = others.iter().chain([&cursor.outline]).collect();
             let flow = || Flow::at(cursor, &outlines, (self, file), files);
-            Some(Completer { cursor, outlines: &outlines, flow: &flow }.complete())
+            Some(Completer { project: self, cursor, outlines: &outlines, flow: &flow }.complete())
         })
     }
 }
 
 struct Completer<'c> {
+    project: &'c Project,
     cursor: &'c Cursor<'c>,
     /// The outlines of all manifest files.
     outlines: &'c [&'c Outline<'c>],
@@ -162,6 +163,8 @@ impl Completer<'_> {
                 names.extend(entries.filter_map(|entry| outline.key(entry)));
             }
         }
+        names
+            .extend(self.project.implied_names().into_iter().filter(|(of, ..)| *of == symbol).map(|(_, name, _)| name));
         names.remove("<<");
         names.into_iter().map(|name| CompletionKind::Name.item(name, symbol.noun())).collect()
     }

@@ -3,7 +3,8 @@
 use schema::Span;
 
 use super::Project;
-use super::index::{Index, Occurrence, Role, touches};
+use super::index::{Index, Name, Occurrence, Role, touches};
+use crate::grammar::Symbol;
 use crate::source::{FileId, Location};
 
 impl Project {
@@ -11,7 +12,31 @@ impl Project {
     pub fn definitions(&self, file: FileId, offset: usize) -> Vec<Location> {
         let named = self.named_files().into_iter().filter(|(_, path)| touches(*path, file, offset));
         let files: Vec<_> = named.map(|(file, _)| Location { file, span: Span::new(0, 0) }).collect();
-        if files.is_empty() { self.occurrences(file, offset, is_declaration) } else { files }
+        let mut found = if files.is_empty() { self.occurrences(file, offset, is_declaration) } else { files };
+        if found.is_empty() {
+            let trees = self.trees();
+            found.extend(Index::of(&trees).at(file, offset).and_then(|at| self.implied_at(at.name)));
+        }
+        found
+    }
+
+    /// The topics and schemas of the `tables` of sources, each with the location of its table.
+    pub(super) fn implied_names(&self) -> Vec<(Symbol, &str, Location)> {
+        let Some(topology) = &self.loaded.topology else { return Vec::new() };
+        let mut names = Vec::new();
+        for table in topology.captured_tables() {
+            let location = table.name.location;
+            let schemas = topology.schemas.iter().filter(|schema| schema.declared == location);
+            names.extend(schemas.map(|schema| (Symbol::Schema, schema.name.as_str(), location)));
+            names.push((Symbol::Topic, topology[table.topic].name.as_str(), location));
+        }
+        names
+    }
+
+    /// The table that implies a name.
+    pub(super) fn implied_at(&self, name: Name<'_>) -> Option<Location> {
+        let mut names = self.implied_names().into_iter();
+        names.find_map(|(symbol, text, location)| (symbol == name.symbol && text == name.text).then_some(location))
     }
 
     /// Where the name at an offset is used, apart from its declaration.

@@ -82,6 +82,9 @@ impl Project {
         let found = found.filter(|found| !matches!(found.name.symbol, Symbol::Environment | Symbol::Policy));
         let found =
             found.ok_or_else(|| RenameError("only topics, schemas, services and stages can be renamed".into()))?;
+        if let Some(table) = self.implied_at(found.name) {
+            return Err(self.refusal(table, "the name follows from this table and its connector"));
+        }
         index.declaration(found.name).ok_or_else(|| undeclared(found.name))?;
         Ok((found.location, found.name))
     }

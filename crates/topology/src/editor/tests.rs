@@ -228,3 +228,12 @@ environments: { e: { cluster: {}, access: { quotas: [{ user: shop-c, request_per
         assert!(refusal.contains(reason), "{team}: {refusal}");
     }
 }
+
+#[test]
+fn the_topic_of_a_table_is_completed_and_found_but_not_renamed() {
+    let team = "connectors: { db: { database: mysql, tables: [a.b] } }\nconsumers: { log: { topics: [db.a‸.b] } }\n";
+    assert!(completions(ROOT, team).contains(&"db.a.b".to_owned()));
+    let Fixture { project, at, .. } = fixture(ROOT, team);
+    assert_eq!(project.loaded.sources.slice(project.definitions(at.0, at.1)[0]), "a.b");
+    assert!(renamed(ROOT, team, "other").unwrap_err().contains("follows from this table"));
+}

@@ -52,7 +52,7 @@ connectors: { cdc: { class: PostgresConnector, writes: [orders], config: { datab
         severity: Severity::Warning,
         summary: "A value in the `config` of a connector or a worker that looks like a secret, by its key or its form.",
         why: "Anyone who can read the manifest can read the value. Plans mask it. Exports replace it with a variable of the \
-              workers, unless `allow` states that it is no secret.",
+              workers if its key clearly names a secret, unless `allow` states that it is none.",
         example: "\
 topics: { orders: { value: bytes, external: true } }
 connectors: { copy: { class: OrderSink, reads: [orders], config: { db.pass: hunter2 } } }
@@ -75,6 +75,25 @@ connectors: { copy: { class: JdbcSinkConnector, reads: [orders], config: { colle
         fix: "\
 topics: { orders: { value: bytes } }
 connectors: { copy: { class: JdbcSinkConnector, reads: [orders], config: { collection.name.format: \"$${topic}\" } } }
+",
+    },
+    Rule {
+        code: "connector::untyped-table",
+        severity: Severity::Warning,
+        summary: "A flow that reads a table whose schema files do not exist.",
+        why: "Keys and rows are then strings of JSON, so naming a column is an error. `topology connectors schemas` \
+              writes the files. To read the strings on purpose, declare the topic with those types.",
+        example: "\
+topics: { copy: { key: string, value: string, cleanup: compact, external: true } }
+connectors: { db: { database: postgresql, tables: [public.orders] } }
+processors: { copy: { flow: { rows: { table: db.public.orders }, out: { from: rows, sink: copy } } } }
+",
+        fix: "\
+topics:
+  copy: { key: string, value: string, cleanup: compact, external: true }
+  db.public.orders: { key: string, value: string }
+connectors: { db: { database: postgresql, tables: [public.orders] } }
+processors: { copy: { flow: { rows: { table: db.public.orders }, out: { from: rows, sink: copy } } } }
 ",
     },
 ];

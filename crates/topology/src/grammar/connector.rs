@@ -1,7 +1,8 @@
 //! The keys of `connectors`.
 
 use super::environment::ONLY_IN;
-use super::{ALLOW, DOC, Key, Shape, Symbol, TEXT_MAP, Type, key};
+use super::{ALLOW, DOC, Key, Shape, Symbol, TEXT_MAP, Type, key, word};
+use crate::ir::DatabaseKind;
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 
@@ -22,7 +23,11 @@ pub(crate) const CONNECTOR: Shape = Shape {
     keys: &[
         DOC,
         key("owner", Type::Text, "The team that is responsible for the connector."),
-        key("class", Type::Text, "The connector class (`connector.class`). Required."),
+        key("database", word::<DatabaseKind>(), "The kind of database that has the `tables`."),
+        key("tables", super::TEXTS, "The tables that a source copies, as `SCHEMA.TABLE`. Each gets a compacted topic."),
+        key("table", Type::Text, "The database table in which a sink mirrors its topic."),
+        key("key_column", Type::Text, "The column of `table` for a key that is not a record."),
+        key("class", Type::Text, "The connector class (`connector.class`). Required without `tables` or `table`."),
         key("plugins", super::TEXTS, "What a worker needs for it: Maven coordinates, or paths relative to this file."),
         key("writes", Type::List(&TOPIC), "The topics that a source connector writes."),
         key("reads", Type::List(&TOPIC), "The topics that a sink connector reads."),

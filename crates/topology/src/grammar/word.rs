@@ -5,8 +5,8 @@ use schema::compatibility::{Level, Policy};
 
 use crate::diagnostic::Severity;
 use crate::ir::{
-    Action, Coordination, Database, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness, Medium, Mode,
-    Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
+    Action, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness, Medium,
+    Mode, Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
     SubjectNameStrategy, TaintEffect, TestPartitions, Then,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
@@ -219,6 +219,12 @@ impl Word for Guarantee {
     const NOUN: &'static str = "a processing guarantee";
     const WORDS: &'static [(&'static str, Self)] =
         &[("at_least_once", Self::AtLeastOnce), ("exactly_once", Self::ExactlyOnce)];
+}
+
+impl Word for DatabaseKind {
+    const NOUN: &'static str = "a supported database";
+    const WORDS: &'static [(&'static str, Self)] =
+        &[("postgresql", Self::PostgreSql), ("mysql", Self::MySql), ("mariadb", Self::MariaDb)];
 }
 
 impl Word for Database {

@@ -9,7 +9,7 @@ use std::num::NonZeroU32;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigText, ConnectorId, Payload, Side, TopicId, Topology};
+use super::{Capture, ConfigText, ConnectorId, Mirror, Payload, Side, TopicId, Topology};
 use crate::name::{ConnectorName, GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
@@ -48,8 +48,12 @@ pub struct Connector {
     pub tasks: Spanned<NonZeroU32>,
     /// Its principal, if declared; see [`Topology::connector_principal`].
     pub principal: Option<Spanned<PrincipalName>>,
-    /// Its `config` as written; see [`Topology::connector_config`].
+    /// Its `config` as written, and the entries that `tables` or `table` stands for; see [`Topology::connector_config`].
     pub config: IndexMap<String, ConfigEntry>,
+    /// The `tables` of a source.
+    pub capture: Option<Capture>,
+    /// The `table` of a sink.
+    pub(crate) mirror: Option<Mirror>,
 }
 
 /// The direction of a connector.

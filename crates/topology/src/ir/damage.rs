@@ -40,6 +40,8 @@ pub(crate) struct Damage {
     pub(crate) default_keys: BTreeSet<String>,
     /// The broken keys of each declaration, by the location of its name.
     pub(crate) broken_keys: BTreeMap<Location, BTreeSet<String>>,
+    /// The processors that read a table without schema files.
+    pub(crate) untyped_flows: BTreeSet<Location>,
     /// The byte ranges of the affected declarations, as a map from start to end. The ranges do not overlap.
     extents: BTreeMap<(FileId, u32), u32>,
 }
@@ -71,6 +73,26 @@ impl Damage {
     /// Whether one of these keys of a declaration, or of its overrides, is broken. `declared` is the location of its name.
     pub(crate) fn is_broken(&self, declared: Location, keys: &[&str]) -> bool {
         self.broken_keys.get(&declared).is_some_and(|broken| keys.iter().any(|key| broken.contains(*key)))
+    }
+
+    /// Replaces the errors of a flow over a table without schema files by their cause, which becomes an error.
+    pub(crate) fn blame_untyped_tables(&self, findings: &mut Vec<Diagnostic>) {
+        let is_in = |finding: &Diagnostic, place: Location| {
+            finding.labels.first().is_some_and(|it| place.contains(it.location))
+        };
+        let is_cause = |finding: &Diagnostic| finding.code == "connector::untyped-table";
+        for &processor in &self.untyped_flows {
+            let is_effect = |finding: &Diagnostic| {
+                let is_of_types = matches!(finding.code.split_once("::"), Some(("expression" | "flow" | "test", _)));
+                is_of_types && finding.severity == Severity::Error && is_in(finding, processor)
+            };
+            if findings.iter().any(is_effect) && findings.iter().any(|it| is_cause(it) && is_in(it, processor)) {
+                findings.retain(|finding| !is_effect(finding));
+                for cause in findings.iter_mut().filter(|it| is_cause(it) && is_in(it, processor)) {
+                    cause.severity = Severity::Error;
+                }
+            }
+        }
     }
 
     /// Whether a finding depends on an affected part.

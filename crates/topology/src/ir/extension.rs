@@ -61,7 +61,7 @@ pub(crate) struct EnvironmentExtension {
     pub(crate) key_versions: KeyVersions,
     /// The overrides of services.
     pub(crate) services: BTreeMap<ServiceName, ServiceExtension>,
-    /// Whether the manifest has connectors and the environment has `connect`, on which their ACLs depend.
+    /// Whether connectors depend on it: their ACLs on its `connect`, or a source with `tables` on its name.
     pub(crate) has_connect: bool,
     /// Its access; `None` if all environments have the same.
     pub(crate) access: Option<EnvironmentAccess>,

@@ -158,9 +158,8 @@ impl Topology {
                 None => service.configure(&[own]),
             }
         }
-        for (index, (connector, own)) in self.connectors.iter_mut().zip(&self.layers.connectors).enumerate() {
-            let overridden = overrides.connectors.get(&ConnectorId(index)).map(|entry| &entry.value);
-            connector.configure(&[own].into_iter().chain(overridden).collect::<Vec<_>>());
+        self.configure_connectors();
+        for (index, connector) in self.connectors.iter_mut().enumerate() {
             connector.exists = !overrides.namespace.absent_connectors.contains_key(&ConnectorId(index));
         }
     }

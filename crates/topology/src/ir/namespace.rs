@@ -192,6 +192,7 @@ impl Topology {
             connector.name = prefix.connector(&connector.name);
             connector.group.iter_mut().for_each(|group| group.value = prefix.group(&group.value));
         }
+        self.configure_connectors();
         self.prefix_access(prefix);
         let denials = self.lost_denials();
         if let Some(access) = &mut self.access {

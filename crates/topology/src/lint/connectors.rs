@@ -2,10 +2,12 @@
 //!
 //! * [`converters`]: whether a converter fits the type of a topic.
 //! * [`schema_content`]: whether a sink's converter is given every property.
+//! * [`short_form`]: whether `tables` and `table` have what they need.
 //! * [`slots`]: whether two sources share a replication slot or a publication.
 
 mod converters;
 mod schema_content;
+mod short_form;
 pub(super) mod slots;
 
 use std::collections::BTreeMap;
@@ -138,6 +140,8 @@ pub(super) const RULES: &[Rule] = &[
     converters::NULL_REPLACED,
     converters::NULL_MAY_BE_REPLACED,
     schema_content::LOST_PROPERTY,
+    short_form::NO_COLUMNS,
+    short_form::CLIENT_LOGIN,
 ];
 
 /// Checks the connectors in the current environments. `has_prefix` says whether those have a prefix.
@@ -156,6 +160,11 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
     }
     let transactional = transactional_topics(topology);
     for connector in topology.existing_connectors().filter(|it| !topology.damage.covers(it.declared)) {
+        findings.extend(short_form::client_login(topology, connector));
+        if let Some(error) = short_form::error(topology, connector) {
+            findings.push(error);
+            continue;
+        }
         match connector.kind {
             ConnectorKind::Source => findings.extend(undeclared_outputs(topology, connector)),
             ConnectorKind::Sink => {

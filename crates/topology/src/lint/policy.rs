@@ -13,7 +13,9 @@ mod shared;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology};
+use crate::ir::{
+    Capture, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology,
+};
 use crate::rule::{POLICY_VIOLATION, Rule};
 use crate::source::Location;
 use breach::Breach;
@@ -192,7 +194,13 @@ fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
 pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'t PolicyRules)> {
     let mut selected = Vec::new();
     if let Some(rules) = &policy.topics {
-        let topics = topology.topics().filter(|(_, topic)| topic.external.is_none());
+        // Debezium dictates the settings of its helper topics. One with an entry under `topics` is checked like any other.
+        let implied = topology.connectors.iter().flat_map(|source| {
+            let is_helper = move |id| source.capture.iter().flat_map(Capture::helpers).any(|helper| helper == id);
+            source.topics.iter().filter(move |it| is_helper(it.value) && topology[it.value].declared == it.location)
+        });
+        let helpers: BTreeSet<_> = implied.map(|topic| topic.value).collect();
+        let topics = topology.topics().filter(|(id, topic)| topic.external.is_none() && !helpers.contains(id));
         let topics = topics.filter(|(_, topic)| rules.cleanup.is_none_or(|wanted| cleanup(topic).contains(wanted)));
         selected.extend(topics.map(|(id, _)| (Declaration::Topic(id), rules)));
     }

@@ -96,7 +96,9 @@ fn unused_schemas(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let references = topology.files.get(&file).into_iter().flat_map(|file| &file.references);
         work.extend(references.map(|reference| reference.file).filter(|file| used_sources.insert(*file)));
     }
-    for (id, schema) in topology.schemas() {
+    // The files of a table are written even if its topic declares other types.
+    let of_tables: BTreeSet<_> = topology.captured_tables().map(|table| table.name.location).collect();
+    for (id, schema) in topology.schemas().filter(|(_, schema)| !of_tables.contains(&schema.declared)) {
         if !used.contains(&id) && !used_sources.contains(&schema.source) {
             findings.push(
                 UNUSED_SCHEMA

@@ -1,25 +1,30 @@
 //! Resolves `connectors`.
 
+mod short_form;
+
 use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
 
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened, name};
-use super::presence::OnlyIn;
-use super::section::Roots;
+use super::presence::{Environments, OnlyIn};
+use super::section::Section;
 use super::service::list;
+use super::tables::{TableSources, is_table_source};
 use super::topic::owner;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR;
 use crate::ir::{
-    ConfigEntry, ConfigPart, ConfigText, Connect, Connector, ConnectorId, ConnectorKind, ConnectorSettings,
+    ConfigEntry, ConfigPart, ConfigText, Connect, Connector, ConnectorId, ConnectorKind, ConnectorSettings, Layer,
     MavenArtifact, Plugin, ServiceId, TopicId,
 };
 use crate::secret::name::Certainty;
 use crate::source::{Sources, Spanned};
 use crate::syntax::Kind;
+
+pub(super) use short_form::refuse_topic_keys;
 
 /// The limit for `tasks`, which is far more than any connector needs.
 const MAX_TASKS: u32 = 10_000;
@@ -34,17 +39,16 @@ pub(super) struct Connectors<'t> {
 
 impl<'t> Connectors<'t> {
     pub(super) fn resolve(
-        roots: &Roots<'t>,
+        (section, tables): (&Section<'t>, &TableSources<'t>),
         (topics, services): (&Declared<'t, TopicId>, &Declared<'t, ServiceId>),
         sources: &Sources,
         findings: &mut Findings,
     ) -> Self {
-        let section = roots.section("connectors", "connector", findings);
         let declared = section.declarations();
         let mut found = Self { list: Vec::new(), settings: Vec::new(), declared, only_in: Vec::new() };
         for entry in &section.entries {
             let fields = Fields::of_named(&CONNECTOR, entry.key, entry.value, findings);
-            let resolved = fields.and_then(|fields| connector(entry, &fields, (topics, sources), findings));
+            let resolved = fields.and_then(|fields| connector(entry, &fields, (topics, tables, sources), findings));
             let id = ConnectorId(found.list.len());
             found.declared.declare(entry.key, resolved.is_some().then_some(id));
             if let Some((connector, own)) = resolved {
@@ -55,6 +59,15 @@ impl<'t> Connectors<'t> {
         }
         check_names(&found.list, services, findings);
         found
+    }
+
+    /// Gives each environment values of its own if a source has `tables`, whose slot is named after the environment.
+    pub(super) fn distinguish(&self, environments: &mut Environments<'_, '_>) {
+        if environments.list.len() > 1 && self.list.iter().any(|connector| connector.capture.is_some()) {
+            for index in 0..environments.list.len() {
+                environments.extension_mut(index).has_connect = true;
+            }
+        }
     }
 }
 
@@ -84,16 +97,30 @@ fn check_names(connectors: &[Connector], services: &Declared<'_, ServiceId>, fin
 fn connector<'t>(
     entry: &Field<'t>,
     fields: &Fields<'t>,
-    (topics, sources): (&Declared<'t, TopicId>, &Sources),
+    (topics, tables, sources): (&Declared<'t, TopicId>, &TableSources<'t>, &Sources),
     findings: &mut Findings,
 ) -> Option<(Connector, ConnectorSettings)> {
     let declared = entry.key.location();
     let name = name("connector", entry.key.text(), declared, findings);
-    let class = fields.require("class", "CLASS", findings).and_then(|field| class(&field, findings));
+    let has_tables = is_table_source(fields);
+    let (capture, implied) = tables.get(entry.key_name()).and_then(|it| short_form::capture(it, topics)).unzip();
+    let mirror = fields.get("reads").and_then(|_| short_form::mirror(fields, findings));
+    let is_short = has_tables || fields.get("table").is_some();
+    let (default_class, default_plugin) =
+        is_short.then(|| short_form::implementation(capture.as_ref().map(|it| it.database))).unzip();
+    let class = match default_class.filter(|_| fields.get("class").is_none()) {
+        Some(class) => Some(Spanned::new(class.to_owned(), declared)),
+        None => fields.require("class", "CLASS", findings).and_then(|field| class(&field, findings)),
+    };
     let direction = direction(fields, topics, findings);
-    let plugins = fields.get("plugins").map(|field| field.one_or_many()).unwrap_or_default();
-    let plugins = plugins.iter().filter_map(|field| plugin(field, sources, findings)).collect();
-    let own = own_settings(fields, direction.as_ref().map(|(kind, _)| *kind), findings);
+    let plugins = match fields.get("plugins") {
+        Some(list) => list.one_or_many().iter().filter_map(|field| plugin(field, sources, findings)).collect(),
+        None => default_plugin.into_iter().map(|plugin| Spanned::new(plugin, declared)).collect(),
+    };
+    let mut own = own_settings(fields, direction.as_ref().map(|(kind, _)| *kind), findings);
+    if has_tables {
+        refuse_topic_keys(&mut own, Layer::Declaration, findings);
+    }
     let unchecked = fields.get("unchecked_keys").map(|field| field.one_or_many()).unwrap_or_default();
     let unchecked_keys =
         unchecked.iter().filter_map(|key| Some(key.text("a key", findings)?.value.to_owned())).collect();
@@ -101,9 +128,12 @@ fn connector<'t>(
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let dead_letters = fields.get("dead_letters").and_then(|field| topics.find(&field, findings));
     let group = fields.get("group").and_then(|field| field.name("group", findings));
-    let (kind, topics) = direction?;
+    let (kind, mut written) = direction?;
+    let mut topics = if has_tables { implied? } else { Vec::new() };
+    written.retain(|topic| topics.iter().all(|known| known.value != topic.value));
+    topics.extend(written);
     let is_sink = kind == ConnectorKind::Sink;
-    let mut connector = Connector {
+    let connector = Connector {
         name: name?,
         declared,
         exists: true,
@@ -119,8 +149,9 @@ fn connector<'t>(
         tasks: Spanned::new(NonZeroU32::MIN, declared),
         principal: None,
         config: IndexMap::new(),
+        capture,
+        mirror,
     };
-    connector.configure(&[&own]);
     Some((connector, own))
 }
 
@@ -133,13 +164,13 @@ fn class(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> 
     Some(Spanned::new(text.value.to_owned(), text.location))
 }
 
-/// Reads `writes` or `reads`, which decides whether the connector is a source or a sink.
+/// Decides whether the connector is a source or a sink, and reads its `writes` or `reads`.
 fn direction<'t>(
     fields: &Fields<'t>,
     topics: &Declared<'t, TopicId>,
     findings: &mut Findings,
 ) -> Option<(ConnectorKind, Vec<Spanned<TopicId>>)> {
-    let (kind, field) = match fields.get("writes") {
+    let (kind, field) = match ["writes", "tables", "database"].into_iter().find_map(|key| fields.get(key)) {
         Some(writes) => (ConnectorKind::Source, writes),
         None if fields.get("reads").is_some() => (ConnectorKind::Sink, fields.get("reads")?),
         None => {
@@ -154,15 +185,19 @@ fn direction<'t>(
             return None;
         }
     };
-    let of_sinks = ["reads", "dead_letters", "group"].into_iter().filter_map(|key| fields.get(key));
+    let of_sinks =
+        ["reads", "dead_letters", "group", "table", "key_column"].into_iter().filter_map(|key| fields.get(key));
     for other in of_sinks.filter(|_| kind == ConnectorKind::Source) {
-        let message = format!("{} has both `writes` and `{}`", fields.subject, other.key_name());
+        let message = format!("{} has both `{}` and `{}`", fields.subject, field.key_name(), other.key_name());
         findings.push(
             Diagnostic::error("connector::misplaced-key", message)
                 .label(other.key.location(), "only a sink has this key")
                 .label(field.key.location(), "this makes it a source")
                 .help("remove one of the two"),
         );
+    }
+    if matches!(field.key_name(), "tables" | "database") {
+        return is_table_source(fields).then(|| (kind, Vec::new()));
     }
     let has_regex = || match fields.get("config").map(|config| config.value.kind()) {
         Some(Kind::Mapping(entries)) => entries.iter().any(|(key, _)| key.text() == "topics.regex"),
@@ -259,7 +294,7 @@ fn likely_secret(entry: &Field<'_>) -> Diagnostic {
     let message = format!("`{}` of {} looks like a secret in plain text", Shortened(entry.key_name()), entry.subject);
     entry
         .point(Diagnostic::warning("connector::likely-secret", message), "visible to anyone who can read this file")
-        .note("`apply` sends the value without showing it, and exports replace it with a variable of the workers.")
+        .note("`apply` sends the value without showing it. Exports replace it with a variable if its key clearly names a secret.")
         .help("write `${env:NAME}` for a variable of the worker, or `${NAME}` for one of the CLI; if it is no secret, `allow` this finding")
 }
 

@@ -31,6 +31,7 @@ use std::collections::BTreeMap;
 use super::declared::Declared;
 use super::fields::Field;
 use super::section::Section;
+use super::tables::{self, TableSources};
 use crate::files::ProjectFiles;
 use crate::findings::Findings;
 use crate::ir::{Schema, SchemaExtension, SchemaFile, SchemaId};
@@ -78,8 +79,13 @@ impl Contracts<'_> {
     }
 }
 
-/// Reads `schemas` and the files that it names.
-pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, findings: &mut Findings) -> Contracts<'t> {
+/// Reads `schemas` and the files that it names, and the schema files of tables.
+pub(super) fn resolve<'t>(
+    section: &Section<'t>,
+    sources: &'t TableSources<'t>,
+    project: &mut Project<'_>,
+    findings: &mut Findings,
+) -> Contracts<'t> {
     let mut declared = section.declarations();
     let mut files = file::Files::new(project);
     let mut drafts: Vec<Draft<'t>> = Vec::new();
@@ -90,6 +96,15 @@ pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, find
         positions.declare(entry.key, draft.is_some().then_some(drafts.len()));
         drafts.extend(draft);
     }
+    for implied in tables::topics(sources).flat_map(|topic| &topic.table).flat_map(|(_, schemas)| schemas) {
+        if declared.place(implied.name.as_str()).is_none()
+            && let Some(draft) = draft::implied(implied, &mut files, findings)
+        {
+            declared.declare_at(implied.name.as_str(), implied.location, None);
+            positions.declare_at(implied.name.as_str(), implied.location, Some(drafts.len()));
+            drafts.push(draft);
+        }
+    }
     let texts = references::link(&drafts, &positions, &mut files, findings);
     let avro = avro::parse(&drafts, &texts, findings);
     avro.check_listed(&drafts, &texts, findings);
@@ -99,9 +114,9 @@ pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, find
     let extensions = extensions.collect();
     let mut schemas = Vec::with_capacity(drafts.len());
     for draft in drafts {
-        let key = draft.key;
+        let key = draft.key.clone();
         let Some(schema) = document::schema(draft, &texts, &avro, findings) else { continue };
-        declared.declare(key, Some(SchemaId(schemas.len())));
+        declared.declare_at(key.value, key.location, Some(SchemaId(schemas.len())));
         schemas.push(schema);
     }
     Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, extensions, declared }

@@ -45,6 +45,11 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         self.names.insert(name, (location, id));
     }
 
+    /// The id of a name, unless it is undeclared or broken.
+    pub(super) fn get(&self, name: &str) -> Option<Id> {
+        self.names.get(name)?.1
+    }
+
     /// The location of a name's declaration, if there is one.
     pub(super) fn place(&self, name: &str) -> Option<Location> {
         self.names.get(name).map(|(location, _)| *location)

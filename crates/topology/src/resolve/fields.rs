@@ -100,6 +100,11 @@ impl<'t> Fields<'t> {
         Some(fields)
     }
 
+    /// The empty mapping of a declaration that is implied at `place`.
+    pub(super) fn implied(shape: &Shape, name: &'t str, place: Location) -> Self {
+        Self { subject: Subject { noun: shape.noun, name: Some(name) }, place, entries: None, misspelt: None }
+    }
+
     /// Reads the root mapping of a document.
     pub(super) fn of_root(shape: &Shape, root: Value<'t>, findings: &mut Findings) -> Option<Self> {
         let subject = Subject { noun: shape.noun, name: None };

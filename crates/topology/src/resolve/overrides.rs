@@ -13,7 +13,7 @@ use super::{hosting, internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
-use crate::ir::{EnvironmentExtension, EnvironmentSetting, Overrides, Topic, TopicId};
+use crate::ir::{EnvironmentExtension, EnvironmentSetting, Layer, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
 
 /// The declarations that overrides can refer to.
@@ -82,8 +82,14 @@ pub(super) fn resolve<'t>(
     for entry in Section::merge(&all("connectors"), ("connectors", CONNECTOR_OVERRIDE.noun), findings).entries {
         let id = targets.connectors.declared.find_key(&entry, findings);
         let fields = Fields::of_named(&CONNECTOR_OVERRIDE, entry.key, entry.value, findings);
-        let kind = id.as_ref().map(|id| targets.connectors.list[id.value.index()].kind);
-        let own = fields.map(|fields| Spanned::new(connector::own_settings(&fields, kind, findings), whole(&entry)));
+        let target = id.as_ref().map(|id| &targets.connectors.list[id.value.index()]);
+        let own = fields.map(|fields| {
+            let mut own = connector::own_settings(&fields, target.map(|it| it.kind), findings);
+            if target.is_some_and(|it| it.capture.is_some()) {
+                connector::refuse_topic_keys(&mut own, Layer::Environment, findings);
+            }
+            Spanned::new(own, whole(&entry))
+        });
         overrides.connectors.extend(id.map(|id| id.value).zip(own));
     }
     super::setting::conceal_secret_values(&values, &targets.services.list, findings);

@@ -1,5 +1,6 @@
 //! Resolves topics and their defaults.
 
+mod implied;
 mod key_version;
 mod payload;
 mod traffic;
@@ -14,12 +15,14 @@ use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened, name};
 use super::presence::OnlyIn;
 use super::section::Section;
+use super::tables::{self, ImpliedTopic, TableSources};
 use super::unit::{self, UnitError};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
 use crate::grammar::word::{Cleanup, Word};
-use crate::ir::{Choice, KeyVersions, Layer, Payload, Topic, TopicId, TopicSettings, Traffic};
+use crate::ir::{Choice, KeyVersions, Layer, Payload, Side, Topic, TopicId, TopicSettings, Traffic};
+use crate::name::TopicName;
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
@@ -53,9 +56,9 @@ pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> Top
     fields.map(|fields| settings(&fields, findings)).unwrap_or_default()
 }
 
-/// Reads `topics`. `fallback` replaces a key or value type that has an error.
+/// Reads `topics`, and adds those that tables imply. `fallback` replaces a key or value type that has an error.
 pub(super) fn resolve<'t>(
-    section: &Section<'t>,
+    (section, sources): (&Section<'t>, &'t TableSources<'t>),
     (defaults, fallback): (&TopicSettings, Option<Payload>),
     contracts: &Contracts<'t>,
     choices: &mut Vec<Choice>,
@@ -70,46 +73,68 @@ pub(super) fn resolve<'t>(
         declared: section.declarations(),
         only_in: Vec::new(),
     };
+    let mut implied: IndexMap<&str, &ImpliedTopic<'t>> =
+        tables::topics(sources).map(|it| (it.name.as_str(), it)).collect();
+    let mut entries = Vec::with_capacity(count);
     for entry in &section.entries {
-        let topic = topic(entry, &mut Payloads { contracts, choices }, fallback, findings);
-        found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
-        if let Some((mut topic, own, fields)) = topic {
-            found.key_versions.extend(key_version(&fields, &topic, findings));
-            let unframed_key = fields.get("key_framing").and_then(|field| unframed(&field, findings));
-            found.unframed_keys.extend(unframed_key.map(|location| (topic.name.to_string(), location)));
-            let only_in = fields.get("environments");
-            found.only_in.extend(only_in.map(|field| (TopicId(found.list.len()), field)));
-            topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
-            found.list.push(topic);
-            found.settings.push(own);
+        found.declared.declare(entry.key, None);
+        let name = name("topic", entry.key.text(), entry.key.location(), findings);
+        let implied = implied.shift_remove(entry.key.text());
+        entries
+            .extend(Fields::of_named(&TOPIC, entry.key, entry.value, findings).map(|fields| (name, fields, implied)));
+    }
+    for (name, topic) in implied {
+        entries.push((Some(topic.name.clone()), Fields::implied(&TOPIC, name, topic.location), Some(topic)));
+    }
+    for (name, fields, implied) in entries {
+        let resolved = topic((name, fields, implied), &mut Payloads { contracts, choices }, fallback, findings);
+        let Some((mut topic, mut own)) = resolved else { continue };
+        let id = TopicId(found.list.len());
+        found.declared.declare_at(fields.subject.name.unwrap_or_default(), fields.place, Some(id));
+        if let Some(implied) = implied {
+            implied.complete((&mut topic, &mut own), &fields, contracts);
         }
+        found.key_versions.extend(key_version(&fields, &topic, findings));
+        let unframed_key = match fields.get("key_framing") {
+            Some(field) => unframed(&field, findings),
+            None => implied.and_then(|implied| implied.unframed(topic.key.value, contracts)),
+        };
+        found.unframed_keys.extend(unframed_key.map(|location| (topic.name.to_string(), location)));
+        let only_in = fields.get("environments").or_else(|| implied?.connector.get("environments"));
+        found.only_in.extend(only_in.map(|field| (id, field)));
+        topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
+        found.list.push(topic);
+        found.settings.push(own);
     }
     found
 }
 
-/// Reads one topic. Returns the topic with built-in defaults, the settings that it declares, and its fields.
+/// Reads one topic. Returns the topic with built-in defaults, and the settings that it declares.
 fn topic<'t>(
-    entry: &Field<'t>,
+    (name, fields, implied): (Option<TopicName>, Fields<'t>, Option<&ImpliedTopic<'t>>),
     payloads: &mut Payloads<'_, 't>,
     fallback: Option<Payload>,
     findings: &mut Findings,
-) -> Option<(Topic, TopicSettings, Fields<'t>)> {
-    let declared = entry.key.location();
-    let name = name("topic", entry.key.text(), declared, findings);
-    let fields = Fields::of_named(&TOPIC, entry.key, entry.value, findings)?;
-    let key = match fields.get("key") {
-        Some(field) => payloads.read(&field, findings),
-        None => Some(Spanned::new(Payload::Nothing, declared)),
+) -> Option<(Topic, TopicSettings)> {
+    let declared = fields.place;
+    let key = match (fields.get("key"), implied) {
+        (Some(field), _) => payloads.read(&field, findings),
+        (None, Some(implied)) => Some(implied.payload(Side::Key, payloads.contracts)),
+        (None, None) => Some(Spanned::new(Payload::Nothing, declared)),
     };
     let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
     let help = match external {
         Some(_) => "run `topology schema pull` to fetch its types from a registry, or add `value: bytes`",
         None => "add `value: SCHEMA`",
     };
-    let value = fields.require_with_help("value", || help.to_owned(), findings);
-    let value = value.and_then(|field| payloads.read(&field, findings));
+    let value = match implied.filter(|_| fields.get("value").is_none()) {
+        Some(implied) => Some(implied.payload(Side::Value, payloads.contracts)),
+        None => fields
+            .require_with_help("value", || help.to_owned(), findings)
+            .and_then(|field| payloads.read(&field, findings)),
+    };
     let [key_strategy, value_strategy] = strategies(&fields, declared, findings);
-    if external.is_none() && entry.key.text() == Topic::OWNERSHIP_RECORDS {
+    if external.is_none() && fields.subject.name == Some(Topic::OWNERSHIP_RECORDS) {
         findings.push(reserved_name(declared));
     }
     let own = own_settings(&fields, external, None, findings);
@@ -139,7 +164,7 @@ fn topic<'t>(
         config: Config::new(),
         traffic: None,
     };
-    Some((topic, own, fields))
+    Some((topic, own))
 }
 
 /// Reads the settings of a topic or of its override. `external` is the location of the topic's `external: true`, if

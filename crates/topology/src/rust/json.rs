@@ -324,8 +324,13 @@ impl JsonTypes {
 fn modules(topology: &Topology, pinned: &BTreeMap<FileId, u32>) -> BTreeMap<FileId, String> {
     let mut files: Vec<_> = topology.files.iter().filter(|(_, file)| file.format == Format::Json).collect();
     files.sort_by_key(|(id, _)| pinned.get(*id).map(Reverse));
+    let of_tables: BTreeSet<&str> =
+        topology.captured_tables().flat_map(|it| [&*it.key_file, &*it.value_file]).collect();
     let stem = |path: &str| {
         let name = path.rsplit('/').next().unwrap_or(path);
+        if of_tables.contains(path) {
+            return name.strip_suffix(".json").unwrap_or(name).replace('.', "_");
+        }
         name.split('.').next().unwrap_or(name).to_owned()
     };
     let stems: Vec<String> = files.iter().map(|(_, file)| stem(&file.path)).collect();

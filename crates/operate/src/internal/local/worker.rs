@@ -11,7 +11,9 @@ use launch::kafka::connect::{self as local, Artifact, WorkerSpec};
 use launch::ports::{CONNECT_PORT, PortRequest};
 use launch::proc::identity::RunId;
 use topology::Topology;
-use topology::ir::{ConfigReference, ConfigText, Connect, ConnectProvider, Environment, MavenArtifact, Plugin};
+use topology::ir::{
+    ConfigReference, ConfigText, Connect, ConnectProvider, Connector, Environment, MavenArtifact, Plugin,
+};
 use worktree::Files;
 
 use crate::failure::Failure;
@@ -194,12 +196,14 @@ impl<'a> LocalWorker<'a> {
         derived.into_iter().chain(entries).collect()
     }
 
-    /// The value of each variable that a `${env:NAME}` refers to.
+    /// The value of each variable that a `${env:NAME}` refers to, and the time zone if a sink depends on it.
     fn variables(self) -> Result<BTreeMap<String, String>, Failure> {
         let entry = |(owner, ConfigReference { key, .. }): Reference<'a>| {
             Ok((key.to_owned(), lookup(key).ok_or_else(|| unset(&owner, key))?))
         };
-        self.variable_references().map(entry).collect()
+        let needs_utc = self.topology.existing_connectors().any(Connector::needs_utc);
+        let time_zone = needs_utc.then(|| Ok(("TZ".to_owned(), "UTC".to_owned())));
+        time_zone.into_iter().chain(self.variable_references().map(entry)).collect()
     }
 
     fn variable_references(self) -> impl Iterator<Item = Reference<'a>> {

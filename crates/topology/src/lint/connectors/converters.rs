@@ -239,7 +239,7 @@ impl<'t> Converter<'t> {
     /// Checks the settings of `JsonConverter` for a topic of plain JSON.
     fn json_settings(&self, topic: &Topic) -> Option<Diagnostic> {
         let (key, is_source) = (self.key, self.connector.kind == ConnectorKind::Source);
-        if self.is_plain() {
+        if self.is_plain() || self.connector.derives(&format!("{key}.schema.content")) {
             return None;
         }
         let Some(content) = self.setting("schema.content").filter(|_| !is_source) else {

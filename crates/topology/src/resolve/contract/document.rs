@@ -51,7 +51,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
     };
     Some(Schema {
         name: draft.name,
-        declared: draft.key.location(),
+        declared: draft.key.location,
         file: draft.file,
         source: draft.source,
         kind,

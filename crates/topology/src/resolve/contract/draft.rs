@@ -3,6 +3,7 @@
 use schema::Format;
 
 use super::super::fields::{Field, Fields, Shortened, either, name};
+use super::super::tables::ImpliedSchema;
 use super::file::{self, Files};
 use super::{settings, subject};
 use crate::diagnostic::Diagnostic;
@@ -15,7 +16,7 @@ use crate::source::{FileId, Spanned};
 use crate::syntax::{Kind, Value};
 
 pub(super) struct Draft<'t> {
-    pub(super) key: Value<'t>,
+    pub(super) key: Spanned<&'t str>,
     pub(super) name: SchemaName,
     pub(super) file: Spanned<String>,
     pub(super) source: FileId,
@@ -27,6 +28,39 @@ pub(super) struct Draft<'t> {
     pub(super) settings: Settings,
     pub(super) extension: SchemaExtension,
     pub(super) doc: Option<String>,
+}
+
+impl<'t> Draft<'t> {
+    fn new((key, name): (Spanned<&'t str>, SchemaName), file: Spanned<String>, source: FileId, format: Format) -> Self {
+        Self {
+            key,
+            name,
+            file,
+            source,
+            format,
+            record: None,
+            references: Vec::new(),
+            settings: Settings::default(),
+            extension: SchemaExtension::default(),
+            doc: None,
+        }
+    }
+}
+
+/// Reads the file of a table's schema, if it exists.
+pub(super) fn implied<'t>(
+    schema: &'t ImpliedSchema,
+    files: &mut Files<'_, '_>,
+    findings: &mut Findings,
+) -> Option<Draft<'t>> {
+    let ImpliedSchema { name, path, location } = schema;
+    let source = files.imported(path, findings).unwrap_or_else(|cause| {
+        let finding = Diagnostic::error("schema::unreadable-file", format!("cannot read file `{path}`"));
+        findings.push(finding.label(*location, "the schema of this table").note(format!("Cause: {cause}.")));
+        None
+    })?;
+    let key = Spanned::new(name.as_str(), *location);
+    Some(Draft::new((key, name.clone()), Spanned::new(path.clone(), *location), source, Format::Json))
 }
 
 /// Reads one entry and its file.
@@ -47,18 +81,7 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
     let declared = fields.and_then(|fields| fields.get("format")?.word::<Format>(findings));
     let format = declared.map(|format| format.value).or_else(|| file::format_of(&path)).unwrap_or(Format::Avro);
     let file = Spanned::new(path, written.location);
-    let mut draft = Draft {
-        key,
-        name: name?,
-        file,
-        source,
-        format,
-        record: None,
-        references: Vec::new(),
-        settings: Settings::default(),
-        extension: SchemaExtension::default(),
-        doc: None,
-    };
+    let mut draft = Draft::new((Spanned::new(key.text(), key.location()), name?), file, source, format);
     if let Some(fields) = fields {
         draft.record = record(&fields, format, findings);
         draft.references = references(&fields, findings);

@@ -290,7 +290,7 @@ fn other_format(name: &str, draft: &Draft<'_>, target: &Draft<'_>, location: Loc
     let message = format!("schema `{}` references `{}`, which has a different format", draft.name, Shortened(name));
     Diagnostic::error("schema::reference-format", message)
         .label(location, format!("`{}` is {}, `{}` is {}", target.name, target.format, draft.name, draft.format))
-        .label(target.key.location(), "declared here")
+        .label(target.key.location, "declared here")
         .note("A schema and its references are parsed together, so they must have the same format.")
         .help(format!("name a schema that is {}", draft.format))
 }
