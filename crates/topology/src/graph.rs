@@ -159,11 +159,19 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = control(environment);
     edges.extend(records(topology));
-    Graph { title: format!("{} on {}", topology.name, environment.name), groups, edges }
+    connectors::without_helpers(
+        topology,
+        Graph { title: format!("{} on {}", topology.name, environment.name), groups, edges },
+    )
 }
 
 /// The diagram of services and topics only, without infrastructure.
 pub fn data_flow(topology: &Topology) -> Graph {
+    connectors::without_helpers(topology, full_data_flow(topology))
+}
+
+/// Like [`data_flow`], with the helper topics of sources.
+fn full_data_flow(topology: &Topology) -> Graph {
     let clients = [services(topology), connectors::nodes(topology), grants::nodes(topology)].concat();
     let nodes = topology.topics().map(|entry| topic(topology, entry)).chain(clients).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];

@@ -38,6 +38,7 @@ mod subjects;
 mod definitions;
 mod framing;
 mod json;
+mod key_tuples;
 mod keys;
 mod package;
 mod expression;
@@ -87,8 +88,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         replication::check(existing, &mut findings);
         config::check(existing, &mut findings);
         services::check(view, &mut findings);
-        let has_prefix = view.current_environments().any(|(_, it)| it.overrides.namespace.prefix.is_some());
-        connectors::check(existing, has_prefix, &mut findings);
+        connectors::check(existing, view, &mut findings);
         time::check(existing, &mut findings);
         ordering::check(existing, &mut findings);
         sources::check(existing, &mut findings);
@@ -121,6 +121,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     definitions::check(topology, &mut findings);
     framing::check(topology, &mut findings);
     json::check(topology, &mut findings);
+    key_tuples::check(topology, &mut findings);
     keys::check(topology, &mut findings);
     package::check(topology, &mut findings);
     expression::check(topology, &mut findings);
@@ -161,6 +162,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         definitions::RULES,
         framing::RULES,
         json::RULES,
+        key_tuples::RULES,
         package::RULES,
         expression::RULES,
         access::RULES,

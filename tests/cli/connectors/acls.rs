@@ -74,5 +74,13 @@ fn derived_acls_suffice_for_a_worker_with_exactly_once_sources() {
     wait_for_lines(4);
     project.expect("connectors reset archive --yes", 0, &["its status is running"]);
     wait_for_lines(8);
+
+    let topics = "topics: { offsets: { key: bytes, value: bytes, cleanup: compact }, ";
+    let source = "writes: [lines, offsets], config: { offsets.storage.topic: offsets, ";
+    project.declare(&DECLARED.replace("topics: { ", topics).replace("writes: [lines], config: { ", source));
+    project.expect("apply --yes", 0, &[]);
+    // The new topic has no offsets, so the source reads its file again.
+    wait_for_lines(10);
+    project.expect("topic tail offsets --from earliest --limit 1", 0, &[]);
     assert!(!connect.log().contains("AuthorizationException"), "{}", connect.log());
 }

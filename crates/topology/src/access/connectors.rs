@@ -1,7 +1,7 @@
 //! Derives the ACLs of connectors, and of the workers that the exports deploy.
 
 use super::{Need, Operation, Resource, Right};
-use crate::ir::{Connector, ConnectorKind, Topology};
+use crate::ir::{Connector, ConnectorKind, SourceTopicRole, TopicId, Topology};
 use crate::name::PrincipalName;
 use crate::source::Location;
 
@@ -34,6 +34,11 @@ fn of_connector(topology: &Topology, connector: &Connector) -> Vec<(Right, &'sta
         acls.push((right, "produces to the topic", topic.location));
     }
     let place = connector.declared;
+    for helper in topology.source_helpers(connector) {
+        acls.extend(
+            of_helper(topology, connector, helper).into_iter().map(|(right, activity)| (right, activity, place)),
+        );
+    }
     if let Some(group) = connector.consumer_group() {
         acls.push((Right::group(Operation::Read, &group), "uses the consumer group", place));
         acls.push((Right::group(Operation::Delete, &group), "deletes the group when its offsets are reset", place));
@@ -55,6 +60,35 @@ fn of_connector(topology: &Topology, connector: &Connector) -> Vec<(Right, &'sta
         }
     }
     acls
+}
+
+/// What a source needs besides Write for a helper topic that it reads.
+fn of_helper(
+    topology: &Topology,
+    source: &Connector,
+    (topic, role): (TopicId, SourceTopicRole),
+) -> Vec<(Right, &'static str)> {
+    let setting = |key: &str| source.setting(key).map(|value| value.trim().to_owned());
+    let (activity, group) = match role {
+        SourceTopicRole::History => {
+            let group = setting("schema.history.internal.consumer.group.id")
+                .or_else(|| setting("schema.history.internal.name"));
+            ("reads its schema history", group.or_else(|| Some(setting("topic.prefix")? + "-schemahistory")))
+        }
+        SourceTopicRole::Signals => {
+            let group = setting("signal.consumer.group.id").or_else(|| setting("signal.kafka.groupId"));
+            ("reads its signals", Some(group.unwrap_or_else(|| "kafka-signal".to_owned())))
+        }
+        SourceTopicRole::Offsets => ("reads its offsets", None),
+        _ => return Vec::new(),
+    };
+    let name = &topology[topic].name;
+    let mut acls = vec![Right::topic(Operation::Read, name)];
+    acls.extend((role != SourceTopicRole::Signals).then(|| Right::topic(Operation::DescribeConfigs, name)));
+    // In an ACL, `*` would be every group.
+    let group = group.filter(|group| !group.is_empty() && group != "*" && !group.contains("${"));
+    acls.extend(group.map(|group| Right::group(Operation::Read, &group)));
+    acls.into_iter().map(|right| (right, activity)).collect()
 }
 
 fn of_workers(topology: &Topology) -> Vec<(Right, &'static str)> {

@@ -5,7 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Edge, EdgeKind, Graph, Mark, NodeKind, connectors, data_flow, edge, node, service_ids, topic_id};
+use super::{
+    Edge, EdgeKind, Graph, Mark, NodeKind, connectors, data_flow, edge, full_data_flow, node, service_ids, topic_id,
+};
 use crate::ir::{ConnectorId, Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
 
 /// A declaration whose impact can be analyzed.
@@ -48,7 +50,7 @@ impl Entry {
 
 /// The diagram of everything upstream and downstream of a topic.
 pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
-    let mut graph = data_flow(topology);
+    let mut graph = full_data_flow(topology);
     let id = topic_id(topic);
     let before = follow(&graph.edges, |edge| edge.to == id, Direction::Back);
     let after = follow(&graph.edges, |edge| edge.from == id, Direction::Forth);
@@ -59,7 +61,7 @@ pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
 
 /// The diagram of what a change affects: the writers and readers of the entry, and everything downstream.
 pub fn impact(topology: &Topology, entry: Entry) -> Graph {
-    let mut graph = data_flow(topology);
+    let mut graph = full_data_flow(topology);
     let (id, topics) = match entry {
         Entry::Topic(id) => (topic_id(id), vec![id]),
         Entry::Service(id) => (service_ids(topology).swap_remove(id.index()), Vec::new()),

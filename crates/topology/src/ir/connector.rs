@@ -261,10 +261,11 @@ impl Topology {
     }
 
     /// The converter for one side of a connector's records, if all its topics have the same primitive type there.
+    /// Helper topics do not count.
     pub(crate) fn default_converter(&self, connector: &Connector, side: Side) -> Option<&'static str> {
-        let mut payloads = connector.topics.iter().map(|topic| match side {
-            Side::Key => self[topic.value].key.value,
-            Side::Value => self[topic.value].value.value,
+        let mut payloads = self.data_topics(connector).into_iter().map(|topic| match side {
+            Side::Key => self[topic].key.value,
+            Side::Value => self[topic].value.value,
         });
         let first = payloads.next()?;
         let class = match first {

@@ -82,9 +82,9 @@ pub enum SourceTopicRole {
 pub enum DatabaseKind {
     /// PostgreSQL.
     PostgreSql,
-    /// `MySQL`.
+    /// MySQL.
     MySql,
-    /// `MariaDB`.
+    /// MariaDB.
     MariaDb,
 }
 
@@ -114,11 +114,11 @@ impl SourceModel {
         self.transforms.may_route()
     }
 
-    /// The change events in a topic of `writes` that is no helper topic, also if a pattern selects its table.
+    /// The change events in a topic of `writes`, also if a pattern selects its table.
     pub(crate) fn table_records(&self, name: &str) -> Option<SourceRecords> {
         self.database?;
         match self.topics.iter().find(|topic| topic.is_named(name)) {
-            Some(topic) => Some(topic.records.clone()),
+            Some(topic) => (!topic.role.is_helper()).then(|| topic.records.clone()),
             None if self.is_complete => None,
             None => {
                 let original = (!self.may_route()).then(|| name.to_owned());

@@ -1,10 +1,16 @@
 //! Checks connectors for mistakes that a worker accepts: it reports such a connector as running.
 //!
+//! * [`source_topics`]: whether a source declares the topics that it needs.
+//! * [`helper_records`]: whether its heartbeats survive its transformations.
+//! * [`change_events`]: whether Debezium's keys and values are those that a topic declares.
 //! * [`converters`]: whether a converter fits the type of a topic.
 //! * [`schema_content`]: whether a sink's converter is given every property.
 //! * [`short_form`]: whether `tables` and `table` have what they need.
 //! * [`slots`]: whether two sources share a replication slot or a publication.
 
+mod source_topics;
+mod helper_records;
+mod change_events;
 mod converters;
 mod schema_content;
 mod short_form;
@@ -21,6 +27,9 @@ use crate::ir::{
 use crate::name::GroupId;
 use crate::rule::Rule;
 use crate::source::Location;
+
+/// The end of a help for a source in the long form.
+const SHORT_FORM: &str = "or use the short form, with `database` and `tables`";
 
 const NO_WORKERS: Rule = Rule {
     code: "connector::no-workers",
@@ -130,6 +139,11 @@ connectors:
 pub(super) const RULES: &[Rule] = &[
     NO_WORKERS,
     UNDECLARED_TOPIC,
+    source_topics::IMPLIED_TOPIC,
+    source_topics::HELPER_TOPIC,
+    helper_records::HELPER_RECORDS,
+    change_events::RECORD_SHAPE,
+    change_events::TOAST_PLACEHOLDER,
     slots::SHARED_SLOT,
     slots::SHARED_PUBLICATION,
     SHARED_GROUP,
@@ -142,10 +156,11 @@ pub(super) const RULES: &[Rule] = &[
     schema_content::LOST_PROPERTY,
     short_form::NO_COLUMNS,
     short_form::CLIENT_LOGIN,
+    short_form::SHARED_TOPIC,
 ];
 
-/// Checks the connectors in the current environments. `has_prefix` says whether those have a prefix.
-pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Diagnostic>) {
+/// Checks the connectors in the current environments. `view` is `topology` with their prefix still declared.
+pub(super) fn check(topology: &Topology, view: &Topology, findings: &mut Vec<Diagnostic>) {
     let Some(first) = topology.existing_connectors().next() else { return };
     for (_, environment) in topology.current_environments() {
         if matches!(environment.connect.provider, ConnectProvider::Absent) {
@@ -158,6 +173,7 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
             );
         }
     }
+    let has_prefix = view.current_environments().any(|(_, it)| it.overrides.namespace.prefix.is_some());
     let transactional = transactional_topics(topology);
     for connector in topology.existing_connectors().filter(|it| !topology.damage.covers(it.declared)) {
         findings.extend(short_form::client_login(topology, connector));
@@ -166,40 +182,28 @@ pub(super) fn check(topology: &Topology, has_prefix: bool, findings: &mut Vec<Di
             continue;
         }
         match connector.kind {
-            ConnectorKind::Source => findings.extend(undeclared_outputs(topology, connector)),
+            ConnectorKind::Source => {
+                let model = view.source_model(connector);
+                source_topics::check(view, connector, &model, findings);
+                change_events::check(view, connector, &model, findings);
+            }
             ConnectorKind::Sink => {
                 findings.extend(undeclared_inputs(topology, connector, has_prefix));
                 findings.extend(aborted_records(topology, connector, &transactional));
             }
         }
         findings.extend(dropped_records(connector));
-        converters::check(topology, connector, findings);
+        converters::check(view, connector, findings);
     }
     slots::check(topology, findings);
+    short_form::shared_topics(topology, findings);
     shared_groups(topology, findings);
     plugin_versions(topology, findings);
 }
 
-fn undeclared_outputs(topology: &Topology, source: &Connector) -> Vec<Diagnostic> {
-    // Debezium matches the names of tables without regard to case.
-    let is_same = |key: &str, one: &str, other: &str| {
-        one == other || (key.ends_with(".include.list") && one.eq_ignore_ascii_case(other))
-    };
-    let mut implied = Vec::from_iter(topology.source_model(source).topics.into_iter().map(|it| (it.setting, it.name)));
-    implied.retain(|(key, name)| source.writes().all(|topic| !is_same(key, topology[topic.value].name.as_str(), name)));
-    let finding = |(key, name): (&str, String)| {
-        let help = match name.strip_prefix("__debezium-heartbeat.") {
-            Some(rest) => {
-                format!("set `topic.heartbeat.prefix: heartbeat`, and add topic `heartbeat.{rest}` to `writes`")
-            }
-            None => format!("declare the topic and add it to `writes`, or correct `{key}`"),
-        };
-        UNDECLARED_TOPIC
-            .finding(format!("connector `{}` writes topic `{name}`, which is not in its `writes`", source.name))
-            .label(source.config.get(key).map_or(source.declared, |entry| entry.value.location), "this names the topic")
-            .help(help)
-    };
-    implied.into_iter().map(finding).collect()
+/// The location of a value of a connector's `config`, or else that of the connector.
+fn setting_location(connector: &Connector, key: &str) -> Location {
+    connector.config.get(key).map_or(connector.declared, |entry| entry.value.location)
 }
 
 /// Checks that a `topics.regex` matches exactly those topics of the manifest that the sink declares.

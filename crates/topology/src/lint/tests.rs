@@ -3,6 +3,7 @@
 
 mod boundaries;
 mod connectors;
+mod source_model;
 mod environments;
 mod expressions;
 mod formats;
@@ -12,6 +13,7 @@ mod ordering;
 mod overrides;
 mod platforms;
 mod policies;
+mod tables;
 mod updates;
 
 use std::fmt::Write as _;

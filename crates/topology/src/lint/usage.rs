@@ -160,9 +160,9 @@ fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Dia
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     let sourced: BTreeSet<TopicId> =
         topology.connectors.iter().flat_map(Connector::writes).map(|it| it.value).collect();
-    // A dead-letter topic is read by an operator.
+    // A dead-letter topic is read by an operator, and a helper topic needs no consumer.
     let sunk = topology.connectors.iter().flat_map(|connector| connector.reads().chain(&connector.dead_letters));
-    let sunk: BTreeSet<TopicId> = sunk.map(|topic| topic.value).collect();
+    let sunk: BTreeSet<TopicId> = sunk.map(|topic| topic.value).chain(topology.all_source_helpers()).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
         // An external topic needs only a reader or a writer here, because its owner provides the other.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{SourceModel, SourceTopicRole};
-use crate::ir::{Connector, ConnectorKind, TopicId, Topology};
+use super::{SourceModel, SourceTopic, SourceTopicRole};
+use crate::ir::{Connector, ConnectorKind, Namespace, TopicId, Topology};
 
 impl Topology {
     /// The model of a connector, with the names that its topics have in the selected environment.
@@ -25,15 +25,37 @@ impl Topology {
             return Vec::new();
         }
         let model = self.source_model(connector);
-        let role = |id: TopicId| Some((id, model.topics.iter().find(|it| it.is_named(self[id].name.as_str()))?.role));
-        connector.topics.iter().filter_map(|topic| role(topic.value)).filter(|(_, role)| role.is_helper()).collect()
+        model
+            .helpers()
+            .filter_map(|helper| Some((self.declared_source_topic(connector, helper)?, helper.role)))
+            .collect()
     }
 
-    /// The topics of a connector without its helper topics.
+    /// The entry of `writes` for a topic of a source's model.
+    pub(crate) fn declared_source_topic(&self, source: &Connector, implied: &SourceTopic) -> Option<TopicId> {
+        // A name that no transformation reaches can be written with or without the prefix.
+        let is_written = |id: TopicId| {
+            implied.is_named(self.as_declared()[id].name.as_str()) || implied.name == self.name_in_environment(id)
+        };
+        let mut topics = source.writes().map(|topic| topic.value);
+        topics.find(|id| {
+            if implied.role.has_own_client() { is_written(*id) } else { implied.is_named(self[*id].name.as_str()) }
+        })
+    }
+
+    /// The name of a topic in the selected environment, also if this topology has the declared names.
+    pub(crate) fn name_in_environment(&self, id: TopicId) -> String {
+        let topic = &self.as_declared()[id];
+        let namespace = self.namespace().filter(|it| it.prefixed.get(&id).copied().unwrap_or(topic.external.is_none()));
+        format!("{}{}", namespace.map_or("", Namespace::prefix), topic.name)
+    }
+
+    /// The topics of a connector without its helper topics, unless it has no others.
     pub(crate) fn data_topics(&self, connector: &Connector) -> Vec<TopicId> {
         let helpers = self.source_helpers(connector);
         let topics = connector.topics.iter().map(|topic| topic.value);
-        topics.filter(|id| helpers.iter().all(|(helper, _)| helper != id)).collect()
+        let data: Vec<TopicId> = topics.clone().filter(|id| helpers.iter().all(|(helper, _)| helper != id)).collect();
+        if data.is_empty() { topics.collect() } else { data }
     }
 
     /// The helper topics of all sources.

@@ -12,8 +12,10 @@ pub(crate) struct SourceRecords {
     pub(crate) value: ConnectShape,
     /// The transformation that turns a deletion into a null with a schema, which is not a tombstone for every converter.
     pub(crate) null_deletions: Option<String>,
-    /// The transformations that need a field which these records lack, each with the records' topic at that point.
-    pub(crate) failures: Vec<(String, Option<String>)>,
+    /// The transformations that need a field which these records lack.
+    pub(crate) failures: Vec<String>,
+    /// Whether they come from an outbox table, which has only inserts.
+    pub(crate) is_outbox: bool,
 }
 
 /// The shape of a key or a value inside a worker.
@@ -108,7 +110,7 @@ impl TransformChain {
                 (Some(true), TransformEffect::Filter) => return None,
                 (Some(true), TransformEffect::Route(Some(router))) => topic = topic.and_then(|it| router.route(it)),
                 (_, effect) => {
-                    let changed = records.clone().after(transform, topic.as_deref());
+                    let changed = records.clone().after(transform);
                     records = if applies.is_some() { changed } else { records.or(&changed) };
                     topic = topic.filter(|_| !effect.routes(role));
                 }
@@ -158,10 +160,10 @@ impl SourceRecords {
         *(if side == Side::Key { &mut self.key } else { &mut self.value }) = shape;
     }
 
-    fn after(mut self, transform: &Transform, topic: Option<&str>) -> Self {
+    fn after(mut self, transform: &Transform) -> Self {
         use ConnectShape::{Column, Columns, Envelope, Helper, Unknown};
         let lacks = |shape: ConnectShape, field: &str| matches!(shape, Helper(fields) if is_name(field) && !field.contains('.') && !fields.contains(&field));
-        let failure = || (transform.alias.clone(), topic.map(str::to_owned));
+        let failure = || transform.alias.clone();
         match &transform.effect {
             TransformEffect::Extract(side, field) if lacks(self.shape(*side), field) => self.failures.push(failure()),
             TransformEffect::ValueToKey(fields) if entries(Some(fields)).any(|field| lacks(self.value, field)) => {
@@ -182,8 +184,9 @@ impl SourceRecords {
             TransformEffect::Filter => self.null_deletions = None,
             TransformEffect::Reshape(side) if self.shape(*side) != Columns => self.set(*side, Unknown),
             TransformEffect::Outbox if matches!(self.value, Helper(_)) => {}
-            TransformEffect::Outbox | TransformEffect::Unknown => {
-                return Self { failures: self.failures, ..Self::default() };
+            TransformEffect::Outbox => return Self { is_outbox: true, ..Self::default() },
+            TransformEffect::Unknown => {
+                return Self { failures: self.failures, is_outbox: self.is_outbox, ..Self::default() };
             }
             _ => {}
         }
@@ -198,6 +201,7 @@ impl SourceRecords {
             value: shape(Side::Value),
             null_deletions: self.null_deletions.filter(|_| other.null_deletions.is_some()),
             failures: self.failures,
+            is_outbox: other.is_outbox,
         }
     }
 }

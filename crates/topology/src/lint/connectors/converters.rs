@@ -7,7 +7,7 @@ use schema::Format;
 
 use super::schema_content::{self, LOST_PROPERTY, Loss};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Connector, ConnectorKind, Payload, Side, Topic, Topology, converter_key};
+use crate::ir::{Connector, ConnectorKind, Payload, Side, Topic, TopicId, Topology, converter_key};
 use crate::rule::Rule;
 
 pub(super) const MISMATCH: Rule = Rule {
@@ -82,19 +82,37 @@ struct Converter<'t> {
     side: Side,
     /// `key.converter` or `value.converter`.
     key: &'static str,
+    /// The class that the connector's configuration has, as written or derived.
+    own_class: Option<&'t str>,
 }
 
 pub(super) fn check(topology: &Topology, connector: &Connector, findings: &mut Vec<Diagnostic>) {
+    let topics = topology.data_topics(connector);
+    let helpers = topology.source_helpers(connector).into_iter().filter(|(_, role)| !role.has_own_client());
+    let converted: Vec<TopicId> = topics.iter().copied().chain(helpers.map(|(topic, _)| topic)).collect();
     for side in [Side::Key, Side::Value] {
-        let converter = Converter { topology, connector, side, key: converter_key(side) };
-        let mut topics = connector.topics.iter().map(|topic| &topology[topic.value]);
-        let mismatch = topics.find_map(|topic| converter.mismatch(topic));
-        findings.extend(mismatch.or_else(|| converter.ignored_setting()).or_else(|| converter.replaced_nulls()));
+        let converter = Converter::new(topology, connector, side);
+        let mismatch = converted.iter().find_map(|topic| converter.mismatch(&topology[*topic]));
+        findings.extend(mismatch.or_else(|| converter.ignored_setting()).or_else(|| converter.replaced_nulls(&topics)));
     }
     if has_debezium_records(topology, connector) {
         let aliases = connector.setting("transforms").unwrap_or_default().split(',');
         findings.extend(aliases.filter_map(|alias| replacing_transformation(connector, alias.trim())));
     }
+}
+
+/// The [short name](short_name) of the converter of one side of a connector, if it is a known one.
+pub(super) fn known_class<'t>(topology: &'t Topology, connector: &'t Connector, side: Side) -> Option<&'t str> {
+    short_name(
+        Converter::new(topology, connector, side)
+            .own_class
+            .or_else(|| topology.worker_property(converter_key(side)))?,
+    )
+}
+
+/// Whether the converter with this short name refuses both structures and strings.
+pub(super) fn takes_one_type(name: &str) -> bool {
+    ["Boolean", "ByteArray", "Double", "Float", "Integer", "Long", "Short"].contains(&name)
 }
 
 /// Whether the records of a connector have the schemas of Debezium, whose fields have the defaults of their columns.
@@ -129,17 +147,17 @@ fn replacing_transformation(connector: &Connector, alias: &str) -> Option<Diagno
 }
 
 impl<'t> Converter<'t> {
-    /// The class that the connector's configuration has, as written or derived.
-    fn own_class(&self) -> Option<&'t str> {
-        let has_default = self.topology.worker_property(self.key).is_some();
-        let derived = || self.topology.default_converter(self.connector, self.side).filter(|_| !has_default);
-        self.connector.setting(self.key).or_else(derived)
+    fn new(topology: &'t Topology, connector: &'t Connector, side: Side) -> Self {
+        let key = converter_key(side);
+        let derived =
+            || topology.default_converter(connector, side).filter(|_| topology.worker_property(key).is_none());
+        Self { topology, connector, side, key, own_class: connector.setting(key).or_else(derived) }
     }
 
     /// A setting of the converter, which comes from the same place as its class.
     fn setting(&self, name: &str) -> Option<&'t str> {
         let key = format!("{}.{name}", self.key);
-        if self.own_class().is_some() { self.connector.setting(&key) } else { self.topology.worker_property(&key) }
+        if self.own_class.is_some() { self.connector.setting(&key) } else { self.topology.worker_property(&key) }
     }
 
     fn finding(&self, rule: &Rule, what: &str, help: String) -> Diagnostic {
@@ -152,20 +170,16 @@ impl<'t> Converter<'t> {
 
     fn ignored_setting(&self) -> Option<Diagnostic> {
         let prefix = format!("{}.", self.key);
-        let name = self
-            .connector
-            .config
-            .keys()
-            .find(|name| name.starts_with(&prefix))
-            .filter(|_| self.own_class().is_none())?;
+        let name =
+            self.connector.config.keys().find(|name| name.starts_with(&prefix)).filter(|_| self.own_class.is_none())?;
         let what = format!("is not set, so a worker ignores `{name}`");
         Some(self.finding(&MISMATCH, &what, format!("add `{}: CLASS` to its `config`", self.key)))
     }
 
     /// Checks whether `JsonConverter` would replace the nulls in a value. It does so in both directions, if it has a schema.
-    fn replaced_nulls(&self) -> Option<Diagnostic> {
+    fn replaced_nulls(&self, topics: &[TopicId]) -> Option<Diagnostic> {
         let Self { topology, connector, key, .. } = self;
-        let class = self.own_class().or_else(|| topology.worker_property(key));
+        let class = self.own_class.or_else(|| topology.worker_property(key));
         // Most workers default to `JsonConverter`.
         let is_json =
             class.map_or_else(|| has_debezium_records(topology, connector), |it| short_name(it) == Some("Json"));
@@ -174,14 +188,14 @@ impl<'t> Converter<'t> {
         if self.side == Side::Key || !is_json || !has_defaults || self.setting("replace.null.with.default").is_some() {
             return None;
         }
-        let values = connector.topics.iter().map(|topic| topology[topic.value].value.value);
+        let values = topics.iter().map(|topic| topology[*topic].value.value);
         let rules = values.filter_map(|value| match value {
             Payload::Schema(_) | Payload::OneOf(_) => Some(&NULL_REPLACED),
             Payload::Bytes => Some(&NULL_MAY_BE_REPLACED),
             _ => None,
         });
         let rule = rules.max_by_key(|rule| rule.severity)?;
-        let class = if self.own_class().is_some() { String::new() } else { format!("`{key}: {JSON}` and ") };
+        let class = if self.own_class.is_some() { String::new() } else { format!("`{key}: {JSON}` and ") };
         let help = format!("set {class}`{key}.replace.null.with.default: false`, or `true` if that is intended");
         Some(self.finding(rule, "would replace each null by the default of its field", help))
     }
@@ -196,10 +210,16 @@ impl<'t> Converter<'t> {
         let (fitting, others) = self.fitting(topic, payload.value)?;
         let labelled =
             |finding: Diagnostic| finding.label(payload.location, format!("the type of topic `{}`", topic.name));
-        let Some(class) = self.own_class().or_else(|| self.topology.worker_property(self.key)) else {
+        let Some(class) = self.own_class.or_else(|| self.topology.worker_property(self.key)) else {
             let what = format!("is not set, and the workers' default may not fit topic `{}`", topic.name);
             let help =
                 format!("add `{}: {fitting}` to its `config`, or state the default in `connect.config`", self.key);
+            let can_be_plain = self.connector.mirror.is_some() && short_name(fitting) == Some("JsonSchema");
+            let help = if can_be_plain {
+                format!("set `{}: none` on the topic, or {help}", self.side.framing_key())
+            } else {
+                help
+            };
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;

@@ -34,7 +34,9 @@ fn selected(text: &str, environment: &str) -> Topology {
 
 #[test]
 fn a_connector_is_checked_against_its_topics() {
-    let debezium = |keys: &str| format!("{DEBEZIUM}, config: {{ topic.prefix: db, {keys} }}");
+    let debezium = |keys: &str| {
+        format!("{DEBEZIUM}, config: {{ topic.prefix: db, replica.identity.autoset.values: '.*:FULL', {keys} }}")
+    };
     let notes = |direction: &str, keys: &str| format!("class: C, {direction}: [notes], config: {{ {JSON}, {keys} }}");
     let plain = "value.converter.schemas.enable: false";
     let content =
