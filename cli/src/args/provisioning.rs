@@ -177,6 +177,7 @@ pub(crate) struct DriftArgs {
     #[arg(long)]
     pub(crate) detailed_exitcode: bool,
     /// Accept the current ACLs of these topics, and the versions and settings of these subjects; without a name, of all.
+    /// For a connector, reset its list of active topics.
     #[arg(long, value_name = "NAME", num_args = 0..)]
     pub(crate) accept: Option<Vec<String>>,
     /// Also exit with 3 if the ACLs on a topic cannot be listed, or a resource has no baseline.

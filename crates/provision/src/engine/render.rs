@@ -20,12 +20,16 @@ use crate::model::problem::Problem;
 use crate::model::run::Outcome;
 use crate::resource::Claimed;
 use crate::resource::change::Change;
+use crate::resource::connector::active_topics::ACTIVE_TOPICS;
 use crate::resource::journal::Report;
 use crate::resource::step::Step;
 use crate::text::{Paint, attributes, in_line, line};
 
 const ACCEPT_HELP: &str = "`apply` leaves other ACLs, versions and unmanaged subject settings as they are. Revert them where they \
                            were made, or keep them with `topology drift --accept [NAME]`.";
+
+const ACTIVE_TOPICS_HELP: &str = "Add the active topics of a connector to its `writes` or `reads`. If it no longer uses them, \
+                                  reset their list with `topology drift --accept CONNECTOR`.";
 
 /// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
 fn describe_unchanged(acls: usize, clients: usize) -> String {
@@ -146,6 +150,13 @@ impl Drift {
         );
         if self.changes.iter().any(can_be_accepted) {
             line(&mut text, 0, ACCEPT_HELP);
+        }
+        if self
+            .changes
+            .iter()
+            .any(|it| matches!(&it.fate, Fate::Changed { settings } if settings.contains_key(ACTIVE_TOPICS)))
+        {
+            line(&mut text, 0, ACTIVE_TOPICS_HELP);
         }
         text
     }

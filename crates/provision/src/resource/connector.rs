@@ -24,5 +24,6 @@ mod startup;
 pub(super) mod revert;
 pub(super) mod render;
 mod import;
+pub(crate) mod active_topics;
 pub(crate) mod storage;
 pub(crate) mod diagnosis;

@@ -183,3 +183,47 @@ fn the_connector_of_someone_else_is_imported_and_changes_only_after_its_adoption
     third.expect("apply --yes", 1, &["connector `theirs` is owned by manifest `second`"]);
     assert_eq!((&config(connect, "theirs")["api.password"], connect.starts("theirs")), (&json!(password), 1));
 }
+
+#[test]
+fn an_undeclared_active_topic_is_drift_until_the_connector_leaves_it() {
+    let (project, connect) = project("active", "prefix: active.");
+    let declare = |topic: &str| {
+        project.declare(&format!(
+            "topics: {{ lines: {{ value: string }}, other: {{ value: string }} }}
+connectors:
+  tail:
+    class: FileStreamSource
+    writes: [lines]
+    config:
+      file: '${{HERE}}/in'
+      topic: lines
+      transforms: route
+      transforms.route.type: org.apache.kafka.connect.transforms.TimestampRouter
+      transforms.route.topic.format: {topic}"
+        ));
+    };
+    let wait_for = |topics: &[&str]| {
+        poll::until("the worker lists the active topics", 60, || {
+            let listed = connect.request("GET", "/connectors/active.tail/topics", None).1;
+            if listed["active.tail"]["topics"] == json!(topics) { Ok(()) } else { Err(listed.to_string()) }
+        });
+    };
+    declare("other");
+    fs::write(project.path("in"), "one\n").unwrap();
+    project.expect("apply --yes", 0, &[]);
+    wait_for(&["active.other"]);
+    project.expect(
+        "drift --detailed-exitcode",
+        2,
+        &["[active.lines] -> [active.lines, active.other]", "--accept CONNECTOR"],
+    );
+    project.expect("drift --detailed-exitcode --accept active.tail", 0, &[]);
+    wait_for(&[]);
+
+    fs::write(project.path("in"), "one\ntwo\n").unwrap();
+    wait_for(&["active.other"]);
+    declare("lines");
+    project.expect("apply --yes", 0, &[]);
+    wait_for(&[]);
+    project.expect("drift --detailed-exitcode", 0, &[]);
+}

@@ -7,6 +7,8 @@ use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::model::drift::Fate;
 use crate::model::error::Error;
+use crate::resource::Claimed;
+use crate::resource::connector::active_topics::{self, ACTIVE_TOPICS};
 use crate::resource::ownership::baseline::entry;
 use crate::resource::state::Desired;
 
@@ -23,7 +25,7 @@ pub struct Acceptance {
 }
 
 /// Accepts the current ACLs of the named topics, and the current versions and settings of the named subjects. If `names`
-/// is empty, it does so for all that the manifest owns.
+/// is empty, it does so for all that the manifest owns. For a connector with undeclared active topics, it resets their list.
 ///
 /// # Errors
 ///
@@ -32,10 +34,19 @@ pub async fn accept(connection: &Connection, desired: &Desired, names: &BTreeSet
     let mut inspection = Box::pin(Inspection::of(connection, desired)).await?;
     let owned: BTreeSet<&String> =
         inspection.claims.log.removed(&inspection.nothing).filter_map(|(claimed, _)| claimed.name()).collect();
-    let unknown: Vec<String> = names.iter().filter(|name| !owned.contains(name)).cloned().collect();
+    let unknown: Vec<String> =
+        names.iter().filter(|name| !owned.contains(name) && !desired.connectors.contains_key(*name)).cloned().collect();
     let mut accepted = Vec::new();
     let mut entries = Vec::new();
+    let mut connectors = Vec::new();
     for (claimed, check) in &mut inspection.checks {
+        if let Claimed::Connector(name) = claimed
+            && unknown.is_empty()
+            && (names.is_empty() || names.contains(name))
+            && check.differences.remove(ACTIVE_TOPICS).is_some()
+        {
+            connectors.push(name.clone());
+        }
         let is_named = names.is_empty() || claimed.name().is_some_and(|name| names.contains(name));
         let Some(current) = check.current.as_ref().filter(|_| is_named && unknown.is_empty()) else { continue };
         entries.push(entry(claimed, Some(current)));
@@ -44,6 +55,7 @@ pub async fn accept(connection: &Connection, desired: &Desired, names: &BTreeSet
             accepted.push(Drifted { claimed: claimed.clone(), fate: Fate::Changed { settings } });
         }
     }
+    active_topics::reset(connection, connectors).await?;
     if !entries.is_empty() {
         Cluster::connect(connection).await?.append(entries, "store the baselines for `drift`").await?;
     }

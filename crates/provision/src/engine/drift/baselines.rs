@@ -14,6 +14,7 @@ use crate::model::error::Error;
 use crate::resource::Claimed;
 use crate::resource::acl::index::AclIndex;
 use crate::resource::acl::model::{NO_AUTHORIZER, ObservedAccess};
+use crate::resource::connector::active_topics::{self, ACTIVE_TOPICS};
 use crate::resource::ownership::baseline::{Baseline, fingerprint};
 use crate::resource::subject::baseline::COMPATIBILITY;
 use crate::resource::subject::model::ObservedRegistry;
@@ -32,7 +33,7 @@ pub(super) struct BaselineCheck {
 
 pub(super) type BaselineChecks = BTreeMap<Claimed, BaselineCheck>;
 
-/// Checks the topics and subjects among `owned` that still exist.
+/// Checks the topics and subjects among `owned` that still exist, and the active topics of connectors.
 pub(super) async fn check(
     connection: &Connection,
     view: &Ownership<'_>,
@@ -53,6 +54,9 @@ pub(super) async fn check(
     };
     if let Some(endpoint) = connection.registry.as_ref().filter(|_| !subjects.is_empty()) {
         checks.extend(check_subjects(&Client::of(endpoint, connection)?, view, subjects).await?);
+    }
+    for (name, difference) in active_topics::differences(connection, view.desired, view.observed).await? {
+        checks.entry(Claimed::Connector(name)).or_default().differences.insert(ACTIVE_TOPICS.to_owned(), difference);
     }
     Ok(checks)
 }

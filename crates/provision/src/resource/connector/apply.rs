@@ -6,6 +6,7 @@
 
 use serde_json::json;
 
+use super::active_topics;
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing, path};
 use super::model::{ConnectorDefinition, SetConnector};
 use super::observe::NO_WORKERS;
@@ -78,7 +79,10 @@ async fn execute<'a>(
             journal.skip(batches.by_ref().flatten().map(|(step, _)| *step), "the Connect cluster does not respond");
         }
     }
+    let outdated = written.iter().filter_map(|(_, change)| active_topics::outdated_by(change)).collect();
     startup::wait(&client, written, journal).await;
+    // Workers can forbid the reset, and only `drift` depends on it.
+    drop(active_topics::reset(connection, outdated).await);
 }
 
 /// The write of one step.

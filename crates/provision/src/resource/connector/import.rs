@@ -2,17 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
 use topology::import::FoundConnector;
 use topology::ir::ConnectorKind;
 
 use super::client::ConnectClient;
 use crate::model::error::Error;
-
-#[derive(Deserialize)]
-struct ActiveTopics {
-    topics: BTreeSet<String>,
-}
 
 impl ConnectClient {
     /// Every connector, with its configuration as the worker has it. That may contain secrets.
@@ -25,16 +19,10 @@ impl ConnectClient {
             connector.passwords.clone_from(keys);
             (connector.kind, connector.config) = (info.direction(), info.config);
             if connector.kind != Some(ConnectorKind::Sink) {
-                connector.topics = self.active_topics(&name);
+                connector.topics = self.active_topics(&name).unwrap_or_default();
             }
             (name, connector)
         });
         Ok(found.collect())
-    }
-
-    /// The topics that a connector has used; empty if the worker does not track them.
-    fn active_topics(&self, name: &str) -> BTreeSet<String> {
-        let listed = self.get::<BTreeMap<String, ActiveTopics>>(name, "/topics", "list the topics of");
-        listed.ok().flatten().into_iter().flat_map(BTreeMap::into_values).flat_map(|active| active.topics).collect()
     }
 }

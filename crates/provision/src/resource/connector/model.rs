@@ -24,6 +24,9 @@ pub struct DesiredConnector {
     /// The keys that its class need not declare.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked_keys: Vec<String>,
+    /// Its declared topics, if only a worker can tell whether it uses others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) topics: Option<BTreeSet<String>>,
 }
 
 /// How a plan treats connectors. The default suits a plan that someone reviews.
@@ -106,7 +109,8 @@ impl DesiredConnector {
     pub(crate) fn all(topology: &Topology) -> BTreeMap<String, Self> {
         let desired = |connector: &Connector| {
             let (config, unchecked_keys) = (topology.connector_config(connector), connector.unchecked_keys.clone());
-            (connector.name.to_string(), Self { kind: connector.kind, config, unchecked_keys })
+            let topics = super::active_topics::expected(topology, connector);
+            (connector.name.to_string(), Self { kind: connector.kind, config, topics, unchecked_keys })
         };
         topology.existing_connectors().map(desired).collect()
     }
