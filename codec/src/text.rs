@@ -1,11 +1,13 @@
 //! Serde support for logs and HTTP responses: dates, decimals and UUIDs are human-readable strings.
 //!
-//! This module needs the feature `serde`, and does not affect how records are encoded in Kafka. A field with
-//! `#[serde(with = "topology_codec::text")]` has its bytes serialized as Base64, at any depth. Protobuf messages use
-//! their own JSON mapping, in [`message`].
+//! This module needs the feature `serde`, and affects records in Kafka only through the logical types of JSON Schema.
+//! A field with `#[serde(with = "topology_codec::text")]` has its bytes serialized as Base64, at any depth. Protobuf
+//! messages use their own JSON mapping, in [`message`].
 
 mod bytes;
 mod decimal;
+#[doc(hidden)]
+pub mod json_schema;
 pub mod message;
 
 use std::fmt::{self, Display};

@@ -56,7 +56,7 @@ use topology::Topology;
 
 use crate::crates::events_package;
 use crate::file::File;
-use crate::package::{Dependency, Package, is_vendored};
+use crate::package::{Package, is_vendored};
 
 use companions::Companions;
 use source::Source;
@@ -72,8 +72,7 @@ const FEATURES: [(&str, &str); 4] = [
 /// The files of the events crate, under `generated/events/`.
 pub fn files(topology: &Topology) -> Vec<File> {
     let (types, catalog) = root::names(topology);
-    let mut dependencies = catalog.dependencies();
-    dependencies.push(Dependency::runtime(topology, "codec"));
+    let dependencies = catalog.dependencies(topology);
     let package = Package {
         name: events_package(topology),
         description: &format!("The event types of `{}` and their codecs.", topology.name.value),

@@ -24,6 +24,7 @@ mod java_library;
 mod languages;
 mod librdkafka;
 mod lint;
+mod logical_types;
 mod manifest_schema;
 mod mermaid;
 mod migrations;

@@ -45,7 +45,8 @@ macro_rules! times {
         }
 
         impl Time {
-            pub(super) fn named(name: &str) -> Option<Self> {
+            /// The type with this name in a schema.
+            pub fn named(name: &str) -> Option<Self> {
                 [$(Self::$variant),*].into_iter().find(|time| time.name() == name)
             }
 

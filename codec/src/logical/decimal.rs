@@ -58,6 +58,32 @@ impl<const SCALE: u32> Decimal<SCALE> {
     }
 }
 
+/// Parses a decimal into its unscaled value. Unlike `FromStr`, it accepts an exponent, and zeros beyond the scale.
+#[doc(hidden)]
+pub fn parse_unscaled(text: &str, scale: u32) -> Option<i128> {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let unsigned = mantissa.strip_prefix(['-', '+']).unwrap_or(mantissa);
+    let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, "0"));
+    if whole.is_empty() || fraction.is_empty() {
+        return None;
+    }
+    // The number of digits of the unscaled value that are still to come.
+    let mut remaining = i64::try_from(whole.len()).ok()? + i64::from(exponent.parse::<i16>().ok()?) + i64::from(scale);
+    let sign = if text.starts_with('-') { -1 } else { 1 };
+    let mut unscaled: i128 = 0;
+    for digit in whole.chars().chain(fraction.chars()) {
+        let digit = i128::from(digit.to_digit(10)?);
+        if remaining > 0 {
+            unscaled = unscaled.checked_mul(10)?.checked_add(sign * digit)?;
+            remaining -= 1;
+        } else if digit != 0 {
+            return None;
+        }
+    }
+    // With 39 more zeros, every number except 0 already overflows.
+    (0..remaining.min(39)).try_fold(unscaled, |unscaled, _| unscaled.checked_mul(10))
+}
+
 /// The byte that sign-extends the number.
 fn sign_byte(number: i128) -> u8 {
     if number < 0 { 0xff } else { 0 }

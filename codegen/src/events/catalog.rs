@@ -15,7 +15,7 @@ use topology::rust::internal::is_in_prelude;
 use topology::rust::json::Kind;
 use topology::rust::{RustTypes, TypePath};
 
-use super::json::{Json, ObjectMember};
+use super::json::{CallerPaths, Json, ObjectMember};
 use super::protobuf::{MessageField, Protobuf};
 use super::source::{LOGICAL_TYPES, ident};
 use super::{contract, one_of};
@@ -140,7 +140,8 @@ impl Catalog {
     /// The properties of a JSON Schema object, with type paths for service crates.
     pub(crate) fn object_members(&self, schema: SchemaId) -> Vec<ObjectMember> {
         let root = ident(&self.modules[1]);
-        self.json.members(schema, &quote!(crate::events::#root))
+        let paths = CallerPaths { modules: quote!(crate::events::#root), codec: quote!(::topology_runtime::codec) };
+        self.json.members(schema, &paths)
     }
 
     /// Whether a schema's struct retains additional properties.
@@ -296,7 +297,7 @@ impl Catalog {
     }
 
     /// The dependencies that these formats need.
-    pub(super) fn dependencies(&self) -> Vec<Dependency> {
+    pub(super) fn dependencies(&self, topology: &Topology) -> Vec<Dependency> {
         let mut dependencies = Vec::new();
         if !self.protobuf.is_empty() {
             dependencies.push(Dependency::version("prost", "0.14", &[]));
@@ -309,6 +310,8 @@ impl Catalog {
             // `Value` is `Hash` since 1.0.118. Without `float_roundtrip`, about 10 % of doubles do not round-trip.
             dependencies.push(Dependency::version("serde_json", "1.0.118", &["float_roundtrip"]));
         }
+        let features = Vec::from_iter(self.json.has_logical_types().then_some("serde"));
+        dependencies.push(Dependency { features, ..Dependency::runtime(topology, "codec") });
         dependencies
     }
 }

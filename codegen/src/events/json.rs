@@ -5,11 +5,13 @@
 //! * `code`: the type definitions.
 //! * `decode`: their deserialization.
 //! * `plain_keys`: the conversions and aliases of keys without a schema id.
+//! * `logical`: decimals, UUIDs, times and bytes.
 //! * `reading`: deserialization support, copied verbatim into the generated crate and compiled here for its tests.
 
 mod code;
 mod decode;
 mod plain_keys;
+mod logical;
 #[cfg(test)]
 #[expect(dead_code, reason = "the tests of the generated crates use the rest")]
 mod reading;
@@ -36,6 +38,14 @@ pub(crate) struct ObjectMember {
     pub(crate) shape: Shape,
     pub(crate) rust_type: TokenStream,
     pub(crate) is_copy: bool,
+    /// Whether its string or integer has a logical type.
+    pub(crate) is_logical: bool,
+}
+
+/// How code outside the generated modules names them and the codec.
+pub(crate) struct CallerPaths {
+    pub(crate) modules: TokenStream,
+    pub(crate) codec: TokenStream,
 }
 
 /// The types of all JSON Schemas of a topology.
@@ -72,29 +82,32 @@ impl Json {
         Some((definition.module.clone(), definition.name.clone()))
     }
 
-    /// The properties of a schema's object; `root` is the caller's path to the generated modules.
-    pub(crate) fn members(&self, schema: SchemaId, root: &TokenStream) -> Vec<ObjectMember> {
+    /// The properties of a schema's object, with the types that a caller with these paths can name.
+    pub(crate) fn members(&self, schema: SchemaId, root: &CallerPaths) -> Vec<ObjectMember> {
         let Some((owner, fields)) = self.types.fields(schema) else { return Vec::new() };
-        let member = |field: &Field| {
-            let rust_type = self.external_type(owner, &field.shape, root);
+        let member = |(part, field): (usize, &Field)| {
+            let slot = self.slot(owner, part);
+            let rust_type = self.external_type(slot, &field.shape, root);
             let is_optional = !field.is_required && !matches!(field.shape, Shape::Option(_));
             ObjectMember {
                 key: field.key.clone(),
                 ident: field.ident.clone(),
-                is_copy: self.is_copy(&field.shape),
+                is_copy: self.is_copy(slot, &field.shape),
+                is_logical: slot.logical.is_some(),
                 rust_type: if is_optional { quote!(::std::option::Option<#rust_type>) } else { rust_type },
                 shape: if is_optional { Shape::Option(Box::new(field.shape.clone())) } else { field.shape.clone() },
             }
         };
-        fields.iter().map(member).collect()
+        fields.iter().enumerate().map(member).collect()
     }
 
-    fn is_copy(&self, shape: &Shape) -> bool {
+    fn is_copy(&self, slot: logical::Slot, shape: &Shape) -> bool {
         match shape {
             Shape::Null | Shape::Bool | Shape::Signed | Shape::Unsigned | Shape::Number => true,
-            Shape::Option(inner) => self.is_copy(inner),
+            Shape::Option(inner) => self.is_copy(slot, inner),
             Shape::Named(id) => matches!(self.types.definitions()[*id].kind, Kind::Enum(_)),
-            Shape::Any(_) | Shape::Text | Shape::List(_) | Shape::Map(_) => false,
+            Shape::Text => slot.logical.is_some_and(|declared| declared.logical.is_some()),
+            Shape::Any(_) | Shape::List(_) | Shape::Map(_) => false,
         }
     }
 

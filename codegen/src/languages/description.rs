@@ -27,6 +27,7 @@ pub use protobuf::ProtoFile;
 pub use services::{Consuming, Service};
 pub use topics::{Alternative, Binding, Codec, Root, Schema};
 pub use types::{Definition, DefinitionId, Field, Kind, Type};
+pub(crate) use types::{JsonNotations, json_notations};
 
 /// The input of a language's generator.
 #[derive(Debug)]

@@ -58,7 +58,7 @@ use topology::rust::internal::definition_keys;
 pub(crate) use names::default_packages;
 pub use runtime::project as runtime_project;
 
-use super::description::{Description, plain_json, proto_paths};
+use super::description::{Description, json_notations, plain_json, proto_paths};
 use crate::file::File;
 use packages::Packages;
 
@@ -77,6 +77,7 @@ pub(super) fn files(
     let plain_json = plain_json::schemas(topology, description);
     let declare = |packages: Packages| {
         let mut model = model::Model::new(description, type_names, keys.clone(), packages);
+        model.set_json_notations(&json_notations(topology));
         let protobuf = protobuf::Protobuf::new(&description.proto_files, &paths, &mut model.packages);
         let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
         let topics = topics::Topics::new(description, key_versions, &plain_json, &mut model, types);

@@ -128,14 +128,14 @@ fn of_message(field: MessageField) -> Field {
 
 fn of_object(member: ObjectMember) -> Field {
     let bound = match &member.shape {
-        Shape::Text => Bound::Text,
+        Shape::Text if !member.is_logical => Bound::Text,
         _ if member.is_copy => Bound::Copy,
         _ => Bound::Reference,
     };
     let rust_type = member.rust_type;
     let base = Field::new(&member.key, &member.ident, bound, rust_type.clone());
     match &member.shape {
-        Shape::Text => base.converted(quote!(impl Into<String>)),
+        Shape::Text if !member.is_logical => base.converted(quote!(impl Into<String>)),
         Shape::Any(_) => base.converted(quote!(impl Into<#rust_type>)),
         _ => base,
     }

@@ -32,6 +32,8 @@ fn with_programs() -> Workspace {
     let workspace = Workspace::new();
     workspace.write("", &project());
     workspace.write("", &program("roundtrip", "[]", ""));
+    let cases = include_str!("../projects/formats/logical.txt");
+    workspace.write("", &[File::scaffold("services/roundtrip/src/logical.txt", cases)]);
     workspace.write("", &program("peers", "['serde']", PEERS));
     workspace
 }

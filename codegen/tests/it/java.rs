@@ -74,6 +74,7 @@ fn every_library_passes_javac_and_the_junit_tests() {
     ]);
     run(javac.args(["-d", "classes", "-cp", &libraries, "@sources"]).current_dir(&folder));
     let mut junit = Command::new("java");
+    junit.arg(format!("-Dprojects={}", repository().join("codegen/tests/projects").display()));
     junit.args(JVM).args(["-cp", &class_path, "org.junit.platform.console.ConsoleLauncher", "execute"]);
     run(junit.args(["--scan-classpath", "--fail-if-no-tests", "--disable-ansi-colors"]).current_dir(&folder));
 }

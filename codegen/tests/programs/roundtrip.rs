@@ -7,6 +7,7 @@ fn main() {
     protobuf();
     json();
     untyped_json();
+    logical_json();
     multi_schema();
     references_of_avro();
     keys();
@@ -138,6 +139,19 @@ fn untyped_json() {
     let click = events::Click { position: vec![unsorted.clone()], anything: Some(unsorted), ..Default::default() };
     let text = String::from_utf8(roundtrip(&click)).expect("JSON is UTF-8");
     assert_eq!(text.matches(r#"{"a":2,"b":[{"x":null,"y":1}]}"#).count(), 2, "{text}");
+}
+
+fn logical_json() {
+    for case in include_str!("logical.txt").lines().skip(1) {
+        let [name, input, output] = case.split(" | ").collect::<Vec<_>>()[..] else { panic!("{case}") };
+        let object = |value: &str| format!(r#"{{"{name}":{value}}}"#).into_bytes();
+        let written = events::Row::read(0, &object(input)).ok().map(|row| roundtrip(&row));
+        assert_eq!(written, (output != "!").then(|| object(if output == "=" { input } else { output })), "{case}");
+    }
+    let row = events::Row::read(0, br#"{"amount":"1.5","days":[1],"blob":"AP8="}"#).expect("it is a row");
+    assert_eq!(row.amount, Some(events::Decimal::<2>::from_unscaled(150)));
+    assert_eq!((row.days, row.blob), (Some(vec![Some(events::Date(1))]), Some(vec![0, 255])));
+    assert_eq!(roundtrip(&events::RowId(events::Uuid::from_u128(10))), br#""00000000-0000-0000-0000-00000000000a""#);
 }
 
 fn multi_schema() {

@@ -3,7 +3,10 @@
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
+
 use codec::dynamic::JsonCodec;
+use schema::internal::LogicalType;
 use schema::{Document, json_schema as json, protobuf as protobuf_schema};
 use serde_json::Value;
 
@@ -12,7 +15,7 @@ use crate::json_schema::SchemaValidator;
 use crate::plain::{self, Payload};
 use crate::sample::Rng;
 use crate::validation::ValidationError;
-use crate::{avro, json_schema, protobuf};
+use crate::{avro, json_logical, json_schema, protobuf};
 
 /// A serializer for keys or values.
 #[derive(Clone, Debug)]
@@ -25,7 +28,7 @@ enum Serializer {
     Plain(Payload),
     Avro { id: u32, codec: JsonCodec },
     Protobuf { id: u32, document: protobuf_schema::Document, message: String },
-    Json { id: Option<u32>, document: json::Document, validator: SchemaValidator },
+    Json { id: Option<u32>, document: json::Document, validator: SchemaValidator, has_logical_types: bool },
 }
 
 impl Encoder {
@@ -48,7 +51,15 @@ impl Encoder {
                 Serializer::Protobuf { id, document, message }
             }
             Document::Json(document) => {
-                Serializer::Json { id: Some(id), validator: SchemaValidator::new(&document)?, document }
+                let source = document.source();
+                let has_logical_types = source.text.contains(LogicalType::KEYWORD)
+                    || source.references.iter().any(|reference| reference.text.contains(LogicalType::KEYWORD));
+                Serializer::Json {
+                    id: Some(id),
+                    validator: SchemaValidator::new(&document)?,
+                    document,
+                    has_logical_types,
+                }
             }
         };
         Ok(Self { serializer })
@@ -89,6 +100,19 @@ impl Encoder {
         let codec = avro::branch(codec, name)?;
         let name = codec.arena.node(codec.root).name().to_owned();
         Some((name, Self { serializer: Serializer::Avro { id: *id, codec } }, inner))
+    }
+
+    /// Rewrites the logical types of a JSON Schema as generated services write them. The value can be partial.
+    ///
+    /// # Errors
+    ///
+    /// If such a type cannot hold its value exactly.
+    pub fn normalize<'v>(&self, value: &'v Value) -> Result<Cow<'v, Value>, ValidationError> {
+        let mut value = Cow::Borrowed(value);
+        if let Serializer::Json { document, has_logical_types: true, .. } = &self.serializer {
+            json_logical::normalize(document.root(), value.to_mut())?;
+        }
+        Ok(value)
     }
 
     /// Serializes a key. Avro and Protobuf get the bytes that generated services write, so that equal keys have the

@@ -88,7 +88,7 @@ impl<'a> Sampler<'a> {
                 return self.value(branch, name, depth + 1);
             }
         }
-        self.of_type(schema, name, depth)
+        crate::json_logical::sample(schema, self.rng).unwrap_or_else(|| self.of_type(schema, name, depth))
     }
 
     /// The referenced document and the schema in it that a `$ref` names.

@@ -5,6 +5,7 @@
 //! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
 //!   that are known only at run time. [`precision`]: JSON numbers that would be rounded.
+//! * `json_logical`: the logical types of JSON Schema.
 //! * `schema_header`: schema ids in record headers.
 //! * `deserializer`, `detect`: the formats of bytes. `json_text`, `datum`: values that are read in place.
 //! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
@@ -31,6 +32,7 @@ pub mod plain;
 mod avro;
 mod protobuf;
 mod json_schema;
+mod json_logical;
 pub mod precision;
 mod deserializer;
 mod json_text;

@@ -34,7 +34,7 @@ impl Encoder {
         let mut first = None;
         for seed in 0..SAMPLE_COUNT {
             let whole = self.sample("value", &mut Rng::new(seed))?;
-            match self.write(&laid_over(&whole, part)) {
+            match self.normalize(&laid_over(&whole, part)).and_then(|value| self.write(&value)) {
                 Ok(_) => return Ok(()),
                 // The sample had null in place of a record, so the fields that the partial value omits are missing.
                 Err(mismatch) if mismatch.is_missing_field() => {}

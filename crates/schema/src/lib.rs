@@ -37,6 +37,12 @@ pub use format::Format;
 pub use source::{Referenced, Source, Strictness};
 pub use span::{Place, Span};
 
+/// For the crates of this workspace. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::json_schema::logical::{LogicalType, LogicalTypeError};
+}
+
 // The earlier name of a released module.
 #[doc(hidden)]
 pub use suggest as near;

@@ -22,6 +22,7 @@ pub mod traits;
 pub mod json;
 pub mod default;
 pub mod record;
+mod shared_keys;
 
 pub use allocate::TypePath;
 pub(crate) use allocate::is_in_prelude;
@@ -41,6 +42,7 @@ use crate::name::ServiceName;
 pub mod internal {
     pub use crate::ir::name_lock::NameKey;
     pub use crate::rust::allocate::is_in_prelude;
+    pub use crate::rust::json::logical::{logical_type, logical_types};
     pub use crate::rust::locked::{
         LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording,
     };

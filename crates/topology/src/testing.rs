@@ -18,8 +18,13 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
         "schemas/payment.avsc" => include_str!("../../../examples/shop/schemas/payment.avsc"),
         "schemas/revenue.avsc" => include_str!("../../../examples/shop/schemas/revenue.avsc"),
         "untitled.json" => r#"{"type": "object"}"#,
+        "seat.json" => {
+            r#"{"type": "object", "properties": {"row": {"type": "integer"}, "place": {"type": "integer"}}, "required": ["row", "place"]}"#
+        }
         "titled.json" => r#"{"title": "Note", "type": "object", "properties": {"text": {"type": "string"}}}"#,
         "titled_too.json" => r#"{"title": "Note", "type": "object", "properties": {"body": {"type": "string"}}}"#,
+        "unscaled.json" => r#"{"type": "string", "x-topology-type": "decimal"}"#,
+        "scaled.json" => r#"{"type": "string", "x-topology-type": "decimal", "x-topology-scale": 2}"#,
         "vague.json" => {
             r#"{"title": "Click", "type": "object", "properties": {"at": {"type": ["string", "integer"]}, "place": {"type": "array", "items": [{"type": "number"}]}, "who": {"anyOf": [{"type": "object", "properties": {"a": {}}}, {"type": "object", "properties": {"b": {}}}]}}}"#
         }

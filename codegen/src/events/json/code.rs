@@ -8,7 +8,8 @@ use syn::parse_quote;
 use topology::rust::ident::allocate;
 use topology::rust::json::{Definition, DefinitionId, Field, Kind, Shape, camel_case};
 
-use super::Json;
+use super::logical::{self, Slot};
+use super::{CallerPaths, Json};
 use crate::events::equality::{self, Contents};
 use crate::events::source::ident;
 use crate::events::wrapper::Wrapper;
@@ -40,7 +41,7 @@ impl Json {
     fn structure(&self, id: DefinitionId, fields: &[Field], rest: Option<&(String, Shape)>) -> TokenStream {
         let definition = &self.types.definitions()[id];
         let (doc, name) = (documentation(definition.doc.as_deref(), &Shape::Null), ident(&definition.name));
-        let read = self.read_object(&definition.name, fields, rest);
+        let read = self.read_object(id, fields, rest);
         let compared = fields.iter().map(|field| {
             let contents = if field.is_required { contents(&field.shape) } else { container_contents(&field.shape) };
             (ident(&field.ident), contents)
@@ -50,8 +51,9 @@ impl Json {
         let equality = equality::of_struct(&name, &compared);
         let rest = rest.map(|(name, shape)| {
             let name = ident(name);
-            let values = self.rust_type(id, shape, Storage::Indirect);
-            let order = self.order(shape);
+            let slot = self.slot(id, fields.len());
+            let values = self.rust_type(slot, shape, Storage::Indirect);
+            let order = self.serializer(slot, shape);
             quote! {
                 /// Additional properties that the schema does not declare.
                 #[serde(flatten)]
@@ -59,7 +61,7 @@ impl Json {
                 pub #name: ::std::collections::BTreeMap<::std::string::String, #values>,
             }
         });
-        let members = fields.iter().map(|field| self.member(id, field));
+        let members = fields.iter().enumerate().map(|(part, field)| self.member(self.slot(id, part), field));
         let derives = derives(equality.as_ref());
         quote! {
             #doc
@@ -75,15 +77,15 @@ impl Json {
         }
     }
 
-    fn member(&self, owner: DefinitionId, field: &Field) -> TokenStream {
+    fn member(&self, slot: Slot, field: &Field) -> TokenStream {
         let name = &field.ident;
         let doc = documentation(field.doc.as_deref(), &field.shape);
         let rename = (name.trim_start_matches("r#") != field.key).then(|| {
             let key = &field.key;
             quote!(#[serde(rename = #key)])
         });
-        let rust_type = self.rust_type(owner, &field.shape, Storage::Direct);
-        let (name, order) = (ident(name), self.order(&field.shape));
+        let rust_type = self.rust_type(slot, &field.shape, Storage::Direct);
+        let (name, order) = (ident(name), self.serializer(slot, &field.shape));
         if field.is_required {
             return quote!(#doc #rename #order pub #name: #rust_type,);
         }
@@ -131,7 +133,10 @@ impl Json {
         let variants: Vec<_> = allocate(&wanted, camel_case, &BTreeSet::new()).iter().map(|name| ident(name)).collect();
         let docs = (1..=branches.len()).map(|number| format!(" Branch {number} of the schema."));
         let shapes: Vec<&Shape> = branches.iter().map(|(_, shape)| shape).collect();
-        let types: Vec<_> = shapes.iter().map(|shape| self.rust_type(id, shape, Storage::Direct)).collect();
+        let types: Vec<_> = shapes
+            .iter()
+            .map(|shape| self.rust_type(Slot { owner: id, logical: None }, shape, Storage::Direct))
+            .collect();
         let (first, orders) = (variants.first(), shapes.iter().map(|shape| self.order(shape)));
         let read = self.read_branch(&definition.name, &variants, &shapes);
         let compared: Vec<_> = variants.iter().cloned().zip(shapes.iter().map(|shape| contents(shape))).collect();
@@ -161,14 +166,21 @@ impl Json {
     fn wrapper(&self, id: DefinitionId, shape: &Shape) -> TokenStream {
         let definition = &self.types.definitions()[id];
         let (doc, name) = (documentation(definition.doc.as_deref(), shape), ident(&definition.name));
-        let rust_type = self.rust_type(id, shape, Storage::Direct);
-        let (read, order) = (self.read_wrapper(&definition.name, shape), self.order(shape));
+        let slot = self.slot(id, 0);
+        let rust_type = self.rust_type(slot, shape, Storage::Direct);
+        let read = self.read_wrapper(&definition.name, shape, slot.logical);
+        let order = self.serializer(slot, shape);
         let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
         let derives = derives(equality.as_ref());
         let wrapper = Wrapper { name: name.clone(), field: None, inner: rust_type.clone() };
         let conversions = match shape {
-            Shape::Text => vec![wrapper.general(), wrapper.display(), wrapper.borrowed_strings()],
-            Shape::Bool | Shape::Signed | Shape::Unsigned | Shape::Number => vec![wrapper.general(), wrapper.display()],
+            Shape::Text if slot.logical.is_none() => {
+                vec![wrapper.general(), wrapper.display(), wrapper.borrowed_strings()]
+            }
+            Shape::Text if !self.is_copy(slot, shape) => vec![wrapper.general()],
+            Shape::Text | Shape::Bool | Shape::Signed | Shape::Unsigned | Shape::Number => {
+                vec![wrapper.general(), wrapper.display()]
+            }
             _ => Vec::new(),
         };
         quote! {
@@ -187,6 +199,10 @@ impl Json {
         }
     }
 
+    fn serializer(&self, slot: Slot, shape: &Shape) -> Option<TokenStream> {
+        slot.logical.map_or_else(|| self.order(shape), logical::serializer)
+    }
+
     /// The attribute that sorts the untyped objects in a field of this shape, if it can have any.
     fn order(&self, shape: &Shape) -> Option<TokenStream> {
         match shape {
@@ -199,21 +215,20 @@ impl Json {
         }
     }
 
-    /// The Rust type of a shape, as the definition of `owner` names it.
-    fn rust_type(&self, owner: DefinitionId, shape: &Shape, storage: Storage) -> TokenStream {
-        self.type_from(owner, shape, storage, None)
+    /// The Rust type of a shape, as its owner names it.
+    fn rust_type(&self, slot: Slot, shape: &Shape, storage: Storage) -> TokenStream {
+        self.type_from(slot, shape, storage, None)
     }
 
-    /// The Rust type of a shape in `owner`. Paths start at `root`, or else at the module of `owner`.
-    fn type_from(
-        &self,
-        owner: DefinitionId,
-        shape: &Shape,
-        storage: Storage,
-        root: Option<&TokenStream>,
-    ) -> TokenStream {
+    /// The Rust type of a shape. Paths start at `root`, or else at the module of its owner.
+    fn type_from(&self, slot: Slot, shape: &Shape, storage: Storage, root: Option<&CallerPaths>) -> TokenStream {
+        if let (Shape::Text | Shape::Signed | Shape::Unsigned, Some(declared)) = (shape, slot.logical) {
+            let codec = root.map_or_else(|| quote!(::topology_codec), |root| root.codec.clone());
+            return logical::rust_type(declared, &codec);
+        }
+        let modules = root.map(|root| &root.modules);
         match shape {
-            Shape::Any(_) => quote!(#root::serde_json::Value),
+            Shape::Any(_) => quote!(#modules::serde_json::Value),
             Shape::Null => quote!(()),
             Shape::Bool => quote!(bool),
             Shape::Signed => quote!(i64),
@@ -221,20 +236,20 @@ impl Json {
             Shape::Number => quote!(f64),
             Shape::Text => quote!(::std::string::String),
             Shape::List(inner) => {
-                let inner = self.type_from(owner, inner, Storage::Indirect, root);
+                let inner = self.type_from(slot, inner, Storage::Indirect, root);
                 quote!(::std::vec::Vec<#inner>)
             }
             Shape::Map(inner) => {
-                let inner = self.type_from(owner, inner, Storage::Indirect, root);
+                let inner = self.type_from(slot, inner, Storage::Indirect, root);
                 quote!(::std::collections::BTreeMap<::std::string::String, #inner>)
             }
             Shape::Option(inner) => {
-                let inner = self.type_from(owner, inner, storage, root);
+                let inner = self.type_from(slot, inner, storage, root);
                 quote!(::std::option::Option<#inner>)
             }
             Shape::Named(id) => {
-                let path = root.map_or_else(|| self.path(owner, *id), |root| self.path_below(root, *id));
-                if storage == Storage::Direct && self.contains(*id, owner) {
+                let path = modules.map_or_else(|| self.path(slot.owner, *id), |root| self.path_below(root, *id));
+                if storage == Storage::Direct && self.contains(*id, slot.owner) {
                     quote!(::std::boxed::Box<#path>)
                 } else {
                     path
@@ -243,9 +258,9 @@ impl Json {
         }
     }
 
-    /// The type of a field of `owner` in another crate, whose path to the JSON Schema modules is `root`.
-    pub(super) fn external_type(&self, owner: DefinitionId, shape: &Shape, root: &TokenStream) -> TokenStream {
-        self.type_from(owner, shape, Storage::Direct, Some(root))
+    /// The type of a field outside the JSON Schema modules.
+    pub(super) fn external_type(&self, slot: Slot, shape: &Shape, root: &CallerPaths) -> TokenStream {
+        self.type_from(slot, shape, Storage::Direct, Some(root))
     }
 
     pub(super) fn path(&self, owner: DefinitionId, id: DefinitionId) -> TokenStream {

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
+use schema::internal::LogicalType;
 use topology::rust::ident::allocate;
 use topology::rust::json::{DefinitionId, Field, Kind, Shape};
 
@@ -29,21 +30,28 @@ impl Json {
     }
 
     /// Deserializes a struct property by property, from an object only.
-    pub(super) fn read_object(&self, name: &str, fields: &[Field], rest: Option<&(String, Shape)>) -> TokenStream {
-        let (name, reading) = (ident(name), ident(&self.reading));
+    pub(super) fn read_object(
+        &self,
+        id: DefinitionId,
+        fields: &[Field],
+        rest: Option<&(String, Shape)>,
+    ) -> TokenStream {
+        let name = ident(&self.types.definitions()[id].name);
+        let reading = ident(&self.reading);
         let taken: BTreeSet<String> =
             fields.iter().map(|field| &field.ident).chain(rest.map(|(name, _)| name)).cloned().collect();
         let [members, key] = [0, 1].map(|at| ident(&allocate(&["members", "key"], str::to_owned, &taken)[at]));
         let idents: Vec<_> = fields.iter().map(|field| ident(&field.ident)).collect();
-        let arms = fields.iter().zip(&idents).map(|(field, ident)| {
+        let arms = fields.iter().zip(&idents).enumerate().map(|(part, (field, ident))| {
+            let logical = self.slot(id, part).logical;
             let text = &field.key;
             if field.is_required {
-                let value = self.next(&members, &field.shape);
+                let value = next(&members, self.seed(&field.shape, logical, text));
                 return quote!(#text => #ident = ::std::option::Option::Some(#value),);
             }
             let is_nullable = matches!(field.shape, Shape::Option(_));
             let shape = if is_nullable { field.shape.clone() } else { Shape::Option(Box::new(field.shape.clone())) };
-            let value = self.next(&members, &shape);
+            let value = next(&members, self.seed(&shape, logical, text));
             quote!(#text => #ident = #value,)
         });
         let values = fields.iter().zip(&idents).map(|(field, ident)| {
@@ -52,7 +60,8 @@ impl Json {
         });
         let rest_name = rest.map(|(name, _)| ident(name));
         let other = if let Some((name, shape)) = rest {
-            let (name, value) = (ident(name), self.next(&members, shape));
+            let value = next(&members, self.seed(shape, self.slot(id, fields.len()).logical, name));
+            let name = ident(name);
             quote!(#name.insert(#key.into_string(), #value);)
         } else {
             quote!(#members.next_value::<::serde::de::IgnoredAny>()?;)
@@ -104,8 +113,8 @@ impl Json {
     }
 
     /// Deserializes a newtype.
-    pub(super) fn read_wrapper(&self, name: &str, shape: &Shape) -> TokenStream {
-        let value = if let Some(seed) = self.seed(shape) {
+    pub(super) fn read_wrapper(&self, name: &str, shape: &Shape, logical: Option<LogicalType>) -> TokenStream {
+        let value = if let Some(seed) = self.seed(shape, logical, name) {
             quote!(::serde::de::DeserializeSeed::deserialize(#seed, deserializer))
         } else {
             quote!(::serde::Deserialize::deserialize(deserializer))
@@ -117,7 +126,7 @@ impl Json {
     pub(super) fn read_branch(&self, name: &str, variants: &[proc_macro2::Ident], shapes: &[&Shape]) -> TokenStream {
         let (name, reading) = (ident(name), ident(&self.reading));
         let read = shapes.iter().map(|shape| {
-            let seed = self.seed(shape).unwrap_or_else(|| quote!(::std::marker::PhantomData));
+            let seed = self.seed(shape, None, "").unwrap_or_else(|| quote!(::std::marker::PhantomData));
             quote!(crate::#reading::branch::of(#seed, &value)?)
         });
         let branches: Vec<_> =
@@ -211,36 +220,36 @@ impl Json {
         }
     }
 
-    /// An expression that reads the next value from the map `members`.
-    fn next(&self, members: &proc_macro2::Ident, shape: &Shape) -> TokenStream {
-        if let Some(seed) = self.seed(shape) {
-            quote!(#members.next_value_seed(#seed)?)
-        } else {
-            quote!(#members.next_value()?)
-        }
-    }
-
-    /// The `DeserializeSeed` for a value that contains integers, because `serde` rejects `3.0` as an integer.
-    fn seed(&self, shape: &Shape) -> Option<TokenStream> {
+    /// The `DeserializeSeed` for a value that contains logical types, or integers, of which `serde` rejects `3.0`.
+    fn seed(&self, shape: &Shape, logical: Option<LogicalType>, property: &str) -> Option<TokenStream> {
         let reading = ident(&self.reading);
         Some(match shape {
+            Shape::Text if logical.is_some() => quote!(::topology_codec::text::json_schema::string(#property)),
+            Shape::Signed | Shape::Unsigned if logical.is_some() => {
+                quote!(::topology_codec::text::json_schema::integer(#property, crate::#reading::number::Signed))
+            }
             Shape::Signed => quote!(crate::#reading::number::Signed),
             Shape::Unsigned => quote!(crate::#reading::number::Unsigned),
             Shape::List(inner) => {
-                let inner = self.seed(inner)?;
+                let inner = self.seed(inner, logical, property)?;
                 quote!(crate::#reading::List(#inner))
             }
             Shape::Map(inner) => {
-                let inner = self.seed(inner)?;
+                let inner = self.seed(inner, logical, property)?;
                 quote!(crate::#reading::Map(#inner))
             }
             Shape::Option(inner) => {
-                let inner = self.seed(inner)?;
+                let inner = self.seed(inner, logical, property)?;
                 quote!(crate::#reading::Nullable(#inner))
             }
             _ => return None,
         })
     }
+}
+
+/// An expression that reads the next value from the map `members`.
+fn next(members: &proc_macro2::Ident, seed: Option<TokenStream>) -> TokenStream {
+    seed.map_or_else(|| quote!(#members.next_value()?), |seed| quote!(#members.next_value_seed(#seed)?))
 }
 
 fn is_without_letters(name: &str) -> bool {

@@ -11,7 +11,7 @@ use topology::Topology;
 use topology::ir::{Mapping, Operation, Payload, Processor, SchemaId, Stage};
 use topology::rust::json::{DefinitionId, JsonTypes, Kind};
 
-use super::Json;
+use super::{CallerPaths, Json};
 use crate::events::source::ident;
 
 /// Each key type that is an alias, with the type that it stands for.
@@ -74,7 +74,7 @@ impl Json {
         root: &TokenStream,
     ) -> Option<TokenStream> {
         let Kind::Struct { rest: None, .. } = self.types.root(schema)?.kind else { return None };
-        let members = self.members(schema, root);
+        let members = self.members(schema, &CallerPaths { modules: root.clone(), codec: quote!(::topology_codec) });
         let parameters: Vec<_> = (0..members.len()).map(|position| format_ident!("T{position}")).collect();
         let positions = (0..members.len()).map(Literal::usize_unsuffixed);
         let (source, values) = match parameters.as_slice() {

@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 
 use schema::Format;
 use schema::avro::{self, FixedLogical, Logical, NamedKind};
+use schema::internal::LogicalType;
 use schema::json::Json;
 use topology::Topology;
 use topology::ir::{SchemaId, SchemaKind};
+use topology::rust::internal::logical_type;
 use topology::rust::json::{self, JsonTypes, Shape};
 
 /// An index into [`Description::definitions`](super::Description::definitions).
@@ -36,7 +38,7 @@ pub enum Type {
     Bytes,
     /// Unicode text.
     String,
-    /// A date, time, decimal or UUID. Only in Avro.
+    /// A date, time, decimal or UUID.
     Logical(Logical),
     /// A list of items.
     List(Box<Type>),
@@ -157,6 +159,19 @@ impl<'t> Types<'t> {
     }
 }
 
+/// The JSON notation of each [`Type::Logical`] and [`Type::Bytes`], by its definition and the index of its field. The
+/// additional properties follow the fields, and the type of an alias has the index 0.
+pub(crate) type JsonNotations = BTreeMap<(DefinitionId, usize), LogicalType>;
+
+pub(crate) fn json_notations(topology: &Topology) -> JsonNotations {
+    let mut found = JsonNotations::new();
+    for (id, definition) in (topology.avro.iter().count()..).zip(JsonTypes::new(topology).definitions()) {
+        let parts = 0..definition.kind.shapes().count();
+        found.extend(parts.filter_map(|part| Some(((id, part), logical_type(definition, part)?))));
+    }
+    found
+}
+
 fn avro_definition<'t>(named: &'t avro::NamedType, ids: &AvroIds) -> Definition<'t> {
     let field = |field: &'t avro::Field| Field {
         name: field.name.to_string(),
@@ -204,24 +219,24 @@ fn avro_type(of: &avro::Type, ids: &AvroIds) -> Type {
 
 /// `first` is the id of the first JSON definition.
 fn json_definition<'t>(definition: &json::Definition, first: DefinitionId) -> Definition<'t> {
-    let field = |field: &json::Field| Field {
+    let field = |(part, field): (usize, &json::Field)| Field {
         name: field.key.clone(),
         doc: field.doc.clone(),
-        value: json_type(&field.shape, first),
+        value: json_type(&field.shape, logical_type(definition, part), first),
         is_required: field.is_required,
         default: None,
     };
     let kind = match &definition.kind {
         json::Kind::Struct { fields, rest, is_closed } => Kind::Record {
-            fields: fields.iter().map(field).collect(),
-            rest: rest.as_ref().map(|(_, shape)| json_type(shape, first)),
+            fields: fields.iter().enumerate().map(field).collect(),
+            rest: rest.as_ref().map(|(_, shape)| json_type(shape, logical_type(definition, fields.len()), first)),
             is_closed: *is_closed,
         },
         json::Kind::Enum(symbols) => Kind::Enum { symbols: symbols.clone(), default: None },
         json::Kind::OneOf(branches) => {
-            Kind::OneOf(branches.iter().map(|(name, shape)| (name.clone(), json_type(shape, first))).collect())
+            Kind::OneOf(branches.iter().map(|(name, shape)| (name.clone(), json_type(shape, None, first))).collect())
         }
-        json::Kind::Wrapper(shape) => Kind::Alias(json_type(shape, first)),
+        json::Kind::Wrapper(shape) => Kind::Alias(json_type(shape, logical_type(definition, 0), first)),
     };
     Definition {
         format: Format::Json,
@@ -232,7 +247,10 @@ fn json_definition<'t>(definition: &json::Definition, first: DefinitionId) -> De
     }
 }
 
-fn json_type(shape: &Shape, first: DefinitionId) -> Type {
+fn json_type(shape: &Shape, logical: Option<LogicalType>, first: DefinitionId) -> Type {
+    if let (Shape::Text | Shape::Signed | Shape::Unsigned, Some(declared)) = (shape, logical) {
+        return declared.logical.map_or(Type::Bytes, Type::Logical);
+    }
     match shape {
         Shape::Any(_) => Type::Any,
         Shape::Null => Type::Null,
@@ -241,9 +259,9 @@ fn json_type(shape: &Shape, first: DefinitionId) -> Type {
         Shape::Unsigned => Type::UnsignedLong,
         Shape::Number => Type::Double,
         Shape::Text => Type::String,
-        Shape::List(items) => Type::List(Box::new(json_type(items, first))),
-        Shape::Map(values) => Type::Map(Box::new(json_type(values, first))),
-        Shape::Option(other) => Type::Union(vec![Type::Null, json_type(other, first)]),
+        Shape::List(items) => Type::List(Box::new(json_type(items, logical, first))),
+        Shape::Map(values) => Type::Map(Box::new(json_type(values, logical, first))),
+        Shape::Option(other) => Type::Union(vec![Type::Null, json_type(other, logical, first)]),
         Shape::Named(id) => Type::Named(first + id),
     }
 }

@@ -88,7 +88,7 @@ pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
         Shape::Class(id) => format!("{}.read({input})", model.classes[*id].reference()),
         Shape::Scalar(Type::Logical(Logical::Decimal { scale, .. })) => format!("{input}.readDecimal({scale})"),
         Shape::Fixed(size, FixedLogical::Decimal { scale, .. }) => format!("{input}.readFixedDecimal({size}, {scale})"),
-        Shape::Scalar(_) | Shape::Fixed(..) => {
+        Shape::Scalar(_) | Shape::Json(..) | Shape::Fixed(..) => {
             let (method, unit) = method(shape);
             format!("{input}.read{method}({unit})")
         }
@@ -114,7 +114,7 @@ pub(super) fn write(model: &Model<'_>, shape: &Shape, value: &str, depth: usize)
         Shape::Fixed(size, FixedLogical::Decimal { precision, scale }) => {
             format!("{out}.writeFixedDecimal({value}, {size}, {precision}, {scale});")
         }
-        Shape::Scalar(_) | Shape::Fixed(..) => match method(shape) {
+        Shape::Scalar(_) | Shape::Json(..) | Shape::Fixed(..) => match method(shape) {
             (method, "") => format!("{out}.write{method}({value});"),
             (method, unit) => format!("{out}.write{method}({value}, {unit});"),
         },

@@ -1,5 +1,7 @@
 //! The calls of `JsonReader` and `JsonWriter` that read and write a shape.
 
+use schema::internal::LogicalType;
+
 use super::avro::variable;
 use super::model::{Model, Record, Shape, Union};
 use super::records::RecordCodec;
@@ -64,6 +66,7 @@ pub(super) fn read(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
         Shape::Map(values) => format!("{input}.readMap({node}, {})", decoder(model, values, depth)),
         Shape::Nullable(_, inner) => format!("{node}.isNull() ? null : {}", read(model, inner, depth)),
         Shape::Class(id) => format!("{}.read({input}, {node})", model.classes[*id].reference()),
+        Shape::Json(_, declared) => format!("{}.read({input}, {node})", notation(*declared)),
         _ => format!("{input}.read{}({node})", method(shape)),
     }
 }
@@ -76,6 +79,7 @@ pub(super) fn write(model: &Model<'_>, shape: &Shape, value: &str, depth: usize)
         Shape::Map(values) => format!("{out}.writeMap({value}, {})", encoder(model, values, depth)),
         Shape::Nullable(_, inner) => format!("{out}.writeNullable({value}, {})", encoder(model, inner, depth)),
         Shape::Class(id) => format!("{}.write({out}, {value})", model.classes[*id].reference()),
+        Shape::Json(_, declared) => format!("{}.write({out}, {value})", notation(*declared)),
         _ => format!("{out}.write{}({value})", method(shape)),
     }
 }
@@ -95,6 +99,16 @@ fn encoder(model: &Model<'_>, shape: &Shape, depth: usize) -> String {
         Shape::Class(id) => format!("{}::write", model.classes[*id].reference()),
         _ => format!("(out{}, {item}) -> {}", depth + 1, write(model, shape, &item, depth + 1)),
     }
+}
+
+/// An expression for the `JsonLogical` of a type.
+fn notation(declared: LogicalType) -> String {
+    let suffix = if declared.is_integer { "_INTEGER" } else { "_STRING" };
+    let member = match declared.scale() {
+        Some(scale) => format!("decimal({scale})"),
+        None => declared.name.to_uppercase().replace('-', "_") + suffix,
+    };
+    code!("JsonLogical.{{member}}", member)
 }
 
 /// The end of the method's name for a shape without parts.

@@ -2,19 +2,22 @@
 
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
+use schema::internal::LogicalType;
 use topology::rust::internal::NameKey;
 
 use super::names;
 use super::packages::{Claim, Packages, Role};
 use super::source::{nullable, reference};
 use super::syntax::javadoc;
-use crate::languages::description::{self, Definition, Description, Kind, Type};
+use crate::languages::description::{self, Definition, Description, JsonNotations, Kind, Type};
 
 /// The Java form of a value.
 #[derive(Clone, Debug)]
 pub(super) enum Shape {
     /// A type without parts.
     Scalar(Type),
+    /// A logical type or bytes, with its notation in JSON.
+    Json(Type, LogicalType),
     /// A `fixed` of this size that stands for a native value, and so has no class.
     Fixed(u32, FixedLogical),
     List(Box<Shape>),
@@ -101,6 +104,19 @@ impl<'d> Model<'d> {
             model.classes[id].body = model.body(id);
         }
         model
+    }
+
+    pub(super) fn set_json_notations(&mut self, notations: &JsonNotations) {
+        for (&(id, part), &declared) in notations {
+            let shape = match &mut self.classes[id].body {
+                Body::Record(record) => record.fields.get_mut(part).map(|(_, shape)| shape).or(record.rest.as_mut()),
+                Body::Alias(shape) => Some(shape),
+                _ => None,
+            };
+            if let Some(shape) = shape {
+                shape.set_json_notation(declared);
+            }
+        }
     }
 
     fn body(&mut self, id: usize) -> Body<'d> {
@@ -205,7 +221,7 @@ impl<'d> Model<'d> {
     /// The type of an item.
     pub(super) fn boxed(&self, shape: &Shape) -> String {
         let name = match shape {
-            Shape::Scalar(of) => code!(scalar(of).1),
+            Shape::Scalar(of) | Shape::Json(of, _) => code!(scalar(of).1),
             Shape::Fixed(_, FixedLogical::Decimal { .. }) => code!("BigDecimal"),
             Shape::Fixed(_, FixedLogical::Duration) => code!("AvroDuration"),
             Shape::Fixed(_, FixedLogical::Uuid) => code!("UUID"),
@@ -223,6 +239,16 @@ impl<'d> Model<'d> {
             Shape::Only(inner) => self.is_nullable(inner),
             Shape::Class(id) => matches!(self.classes[*id].body, Body::Union(Union { null: Some(_), .. })),
             _ => false,
+        }
+    }
+}
+
+impl Shape {
+    fn set_json_notation(&mut self, declared: LogicalType) {
+        match self {
+            Self::Scalar(of) => *self = Self::Json(of.clone(), declared),
+            Self::List(inner) | Self::Map(inner) | Self::Nullable(_, inner) => inner.set_json_notation(declared),
+            _ => {}
         }
     }
 }

@@ -112,6 +112,7 @@ fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
             "codec/DecodeException.java",
             "codec/EncodeException.java",
             "codec/Json.java",
+            "codec/JsonLogical.java",
             "codec/JsonNullable.java",
             "codec/JsonReader.java",
             "codec/JsonWriter.java",

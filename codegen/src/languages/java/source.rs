@@ -29,7 +29,7 @@ const KNOWN: [(&str, &str); 16] = [
     ("topology.runtime", "ProducerService RejectException RunningService Secret SendException Sender"),
     ("topology.runtime", "ServiceException SettingsReader Topic Versions Written"),
     ("topology.runtime.codec", "AvroDuration AvroReader AvroWriter Contract EncodeException"),
-    ("topology.runtime.codec", "JsonNullable JsonReader JsonWriter ProtobufType SchemaType"),
+    ("topology.runtime.codec", "JsonLogical JsonNullable JsonReader JsonWriter ProtobufType SchemaType"),
 ];
 /// Encloses a reference. Literals and comments have no control characters.
 const MARK: char = '\u{1}';

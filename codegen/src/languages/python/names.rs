@@ -13,7 +13,7 @@ use topology::rust::internal::NameScope;
 
 use super::namespaces::NamedType;
 use super::protobuf;
-use crate::languages::description::{Binding, Description, plain_json};
+use crate::languages::description::{Binding, Description, JsonNotations, json_notations, plain_json};
 
 /// The names that a stub uses beside the module of its service.
 const IN_STUBS: &str = "bytes context events int list message messages output print produce producer self str topics";
@@ -24,6 +24,7 @@ pub(super) struct Names<'d> {
     pub(super) package: String,
     /// The class or alias of each definition.
     pub(super) definitions: Vec<String>,
+    pub(super) json_notations: JsonNotations,
     /// The class of each Protobuf message and enum, by its full name.
     pub(super) protobuf: BTreeMap<String, String>,
     /// The constant of each schema.
@@ -50,6 +51,7 @@ impl<'d> Names<'d> {
             description,
             package: package(topology),
             definitions,
+            json_notations: json_notations(topology),
             protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
             schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
             topics: unique(description.topics.iter().map(|it| it.name), |name| lower(name, "topic"), &[]),

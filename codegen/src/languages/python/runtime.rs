@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 58] = runtime_sources!(
+const SOURCES: [(&str, &str); 59] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -37,6 +37,7 @@ const SOURCES: [(&str, &str); 58] = runtime_sources!(
         "host.py",
         "http.py",
         "id_header.py",
+        "json_logical.py",
         "json_schema.py",
         "key_version.py",
         "lifetime.py",

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use schema::Format;
+use schema::internal::LogicalType;
 
 use super::annotation::union;
 use super::names::Names;
@@ -119,6 +120,7 @@ pub(super) fn schemas(names: &Names<'_>) -> String {
     let imports = [
         ("events", "from . import events"),
         ("_avro", "from .runtime import avro as _avro"),
+        ("_logical", "from .runtime import json_logical as _logical"),
         ("_json", "from .runtime import json_schema as _json"),
         ("_protobuf", "from .runtime import protobuf as _protobuf"),
         ("_schema", "from .runtime import schema as _schema"),
@@ -169,22 +171,27 @@ fn reachable(names: &Names<'_>, value: &Type, found: &mut BTreeMap<String, Defin
 
 /// The description of each JSON Schema type, by which the run-time code reads and writes it.
 fn shapes(names: &Names<'_>) -> String {
-    let definitions = names.description.definitions.iter().zip(&names.definitions);
-    let lines = definitions.filter(|(definition, _)| definition.format == Format::Json).map(|(definition, class)| {
+    let definitions = names.description.definitions.iter().enumerate();
+    let lines = definitions.filter(|(_, definition)| definition.format == Format::Json).map(|(id, definition)| {
+        let class = &names.definitions[id];
+        let part = |index: usize, value: &Type| shape(names, value, names.json_notations.get(&(id, index)).copied());
         let target = format!("_SHAPES[{}] = ", string(class));
         match &definition.kind {
             Kind::Record { fields, rest, is_closed } => {
-                let properties = fields.iter().map(|it| format!("{}: {}", string(&it.name), shape(names, &it.value)));
+                let properties = fields
+                    .iter()
+                    .enumerate()
+                    .map(|(index, it)| format!("{}: {}", string(&it.name), part(index, &it.value)));
                 let mut arguments = vec![format!("events.{class}"), list("{", &properties.collect::<Vec<_>>(), "}", 1)];
-                arguments.extend(rest.iter().map(|rest| shape(names, rest)));
+                arguments.extend(rest.iter().map(|rest| part(fields.len(), rest)));
                 arguments.extend(is_closed.then(|| "is_closed=True".to_owned()));
                 list(&format!("{target}_json.Object("), &arguments, ")", 0)
             }
             Kind::OneOf(branches) => {
-                let branches: Vec<String> = branches.iter().map(|(_, branch)| shape(names, branch)).collect();
+                let branches: Vec<String> = branches.iter().map(|(_, branch)| shape(names, branch, None)).collect();
                 list(&format!("{target}_json.OneOf("), &branches, ")", 0)
             }
-            Kind::Alias(inner) => target + &shape(names, inner),
+            Kind::Alias(inner) => target + &part(0, inner),
             Kind::Enum { .. } | Kind::Fixed { .. } => format!("{target}_json.enum_of(events.{class})"),
         }
     });
@@ -196,11 +203,18 @@ fn shapes(names: &Names<'_>) -> String {
     }
 }
 
-fn shape(names: &Names<'_>, value: &Type) -> String {
+fn shape(names: &Names<'_>, value: &Type, logical: Option<LogicalType>) -> String {
+    if let (Type::Bytes | Type::Logical(_), Some(declared)) = (value, logical) {
+        let function = if declared.is_integer { "integer" } else { "string" };
+        return match declared.scale() {
+            Some(scale) => format!("_logical.decimal({scale})"),
+            None => format!("_logical.{function}({})", string(declared.name)),
+        };
+    }
     let name = match value {
-        Type::List(item) => format!("List({})", shape(names, item)),
-        Type::Map(item) => format!("Map({})", shape(names, item)),
-        Type::Union(_) => format!("Nullable({})", shape(names, value.optional().unwrap_or(&Type::Any))),
+        Type::List(item) => format!("List({})", shape(names, item, logical)),
+        Type::Map(item) => format!("Map({})", shape(names, item, logical)),
+        Type::Union(_) => format!("Nullable({})", shape(names, value.optional().unwrap_or(&Type::Any), logical)),
         Type::Named(id) => format!("Named(_SHAPES, {})", string(&names.definitions[*id])),
         Type::Null => "NULL".to_owned(),
         Type::Boolean => "BOOLEAN".to_owned(),

@@ -14,6 +14,8 @@ schemas:
   wide: schemas/wide.proto
   hard: schemas/hard.json
   choices: schemas/choices.json
+  row: schemas/row.json
+  row-id: schemas/row-id.json
 
 topics:
   customers: { key: address, value: customer, partitions: 3, cleanup: compact, owner: crm }

@@ -9,6 +9,8 @@ import pkgutil
 import random
 import uuid
 from concurrent.futures import ProcessPoolExecutor
+from datetime import UTC, datetime
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -83,6 +85,26 @@ def test_two_packages_in_one_process_share_the_runtime() -> None:
     assert first.Reject is second.Reject
     topics = vars(importlib.import_module(f"{names[1]}.topics")).values()
     assert any(isinstance(topic, first.Topic) for topic in topics)
+
+
+def test_logical_types_in_json_have_the_notation_of_rust() -> None:
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
+        process.submit(check_logical_types).result()
+
+
+def check_logical_types() -> None:
+    schema = importlib.import_module("codegen_tests_projects_formats._schemas").ROW
+    encode, decode = schema.key_encoder(b""), schema.reader(0)
+    for case in (Path(__file__).parent.parent / "formats/logical.txt").read_text().splitlines()[1:]:
+        name, given, expected = case.split(" | ")
+        try:
+            row = decode(f'{{"{name}":{given}}}'.encode())
+        except (TypeError, ValueError):
+            assert expected == "!", case
+        else:
+            assert encode(row).decode() == f'{{"{name}":{given if expected == "=" else expected}}}', case
+    row = decode(b'{"amount":"1.5","at_millis":1000}')
+    assert (row.amount, row.at_millis) == (Decimal("1.50"), datetime(1970, 1, 1, 0, 0, 1, tzinfo=UTC))
 
 
 def check(package: str) -> None:

@@ -60,6 +60,7 @@ impl Choice {
     }
 
     fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
+        let value = &*self.encoder.normalize(value)?;
         match &self.encoding {
             Encoding::AsGiven => self.encoder.write(value),
             Encoding::Canonical(None) => self.encoder.write_key(value),

@@ -111,9 +111,9 @@ impl TopicCodecs {
     }
 
     pub(super) fn write(&self, topic: TopicId, side: Side, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
-        // A test can stand for another producer, with a key that no generated service writes.
+        // A test can stand for another producer, with a key or a value that no generated service writes.
         let encoders = &self.codec(topic, side).encoders;
-        encoders.write(value).or_else(|_| encoders.write_as_given(value))
+        encoders.write(value).or_else(|error| encoders.write_as_given(value).or(Err(error)))
     }
 
     /// Checks a partial value: its fields must exist and have the right types.

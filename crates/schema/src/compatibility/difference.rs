@@ -84,7 +84,7 @@ impl Difference {
 
     /// Whether the reader interprets the same number differently, because a decimal scale or time unit changed.
     pub fn changes_unit(&self) -> bool {
-        avro::compatibility::changes_unit(self)
+        avro::compatibility::changes_unit(self) || json_schema::compatibility::changes_unit(self)
     }
 }
 

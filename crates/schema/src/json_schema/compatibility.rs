@@ -45,6 +45,11 @@ pub(crate) fn hazards(reader: &Document, writer: &Document, policy: Policy, dire
     differences([reader, writer], Comparison::new(policy, Wanted::Hazards), direction)
 }
 
+/// Implements [`Difference::changes_unit`].
+pub(crate) fn changes_unit(difference: &Difference) -> bool {
+    difference.rule.format == crate::Format::Json && difference.rule.name == rule::extra::LOGICAL_TYPE_CHANGED.name
+}
+
 fn differences<'a>(
     [reader, writer]: [&'a Document; 2],
     comparison: Comparison<'a>,

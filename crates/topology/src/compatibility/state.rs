@@ -27,6 +27,7 @@ use crate::ir::{
 };
 use crate::name::{StageName, TopicName};
 use crate::rule::STATE_CHANGED;
+use crate::rust::json::logical::logical_types;
 use crate::rust::record;
 use crate::source::Location;
 
@@ -428,10 +429,13 @@ pub(super) fn described(topology: &Topology, payload: Payload) -> String {
 
 /// Like [`described`], for a key. Its framing decides its partition, and plain JSON does not depend on the record name.
 pub(super) fn described_key(topology: &Topology, key: Payload) -> String {
+    // A logical type has one notation, so even adding it can change the bytes of a JSON key.
+    let logical = topology.schemas_of(key).into_iter().flat_map(|id| logical_types(&topology[id]));
+    let logical: String = logical.map(|(_, declared)| declared.to_string()).collect();
     if !topology.is_plain_key(key) {
-        return described(topology, key);
+        return described(topology, key) + &logical;
     }
-    format!("plain {}", topology.key_columns(key).unwrap_or_else(|| described(topology, key)))
+    format!("plain {}{logical}", topology.key_columns(key).unwrap_or_else(|| described(topology, key)))
 }
 
 /// The types of the values that a stage stores as complete records, rather than in accumulators.

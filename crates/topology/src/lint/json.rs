@@ -1,4 +1,4 @@
-//! Finds the parts of JSON Schemas that have no Rust type.
+//! Finds the parts of JSON Schemas that have no Rust type, and wrong logical types.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{SchemaKind, Topology};
@@ -25,13 +25,37 @@ consumers: { log: { topics: [clicks] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[ANY_JSON];
+const LOGICAL_TYPE: Rule = Rule {
+    code: "schema::json-logical-type",
+    severity: Severity::Error,
+    summary: "An `x-topology-type` that is unknown, or does not suit its JSON Schema.",
+    why: "The keyword gives a string or an integer the generated type of a decimal, a UUID, a time or bytes.",
+    example: "\
+schemas: { price: unscaled.json }
+topics: { prices: { value: price } }
+producers: { web: { topics: [prices] } }
+consumers: { log: { topics: [prices] } }
+",
+    fix: "\
+schemas: { price: scaled.json }
+topics: { prices: { value: price } }
+producers: { web: { topics: [prices] } }
+consumers: { log: { topics: [prices] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[ANY_JSON, LOGICAL_TYPE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     if !topology.schemas.iter().any(|schema| matches!(schema.kind, SchemaKind::Json { .. })) {
         return;
     }
-    for fallback in JsonTypes::new(topology).fallbacks() {
+    let types = JsonTypes::new(topology);
+    for misuse in &types.misuses {
+        let finding = LOGICAL_TYPE.finding(misuse.message.clone()).label(misuse.location, "declared here");
+        findings.push(finding.note(LOGICAL_TYPE.why).help(misuse.help.clone()));
+    }
+    for fallback in types.fallbacks() {
         findings.push(
             ANY_JSON
                 .finding("part of a JSON Schema has no Rust type")

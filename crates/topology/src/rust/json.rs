@@ -4,12 +4,15 @@
 //! are not checked. Unknown properties are ignored on read, so that a reader tolerates additions in later versions.
 //!
 //! * `read`: converts schemas to shapes, each definition once.
+//! * `logical`: the logical types of their strings and integers.
 
 mod read;
+pub(crate) mod logical;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::LogicalType;
 use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
@@ -17,6 +20,7 @@ use super::locked::{NameScope, file_at};
 use crate::ir::name_lock::NameKey;
 use crate::ir::{Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
+use logical::Misuse;
 use read::Reader;
 
 /// The reason why a set of branches cannot become an enum.
@@ -67,6 +71,8 @@ pub struct Definition {
     pub kind: Kind,
     /// Its location in the schema.
     location: Option<Location>,
+    /// The logical type within each of [`Kind::shapes`]. The branches of a union have none.
+    logical: Vec<Option<LogicalType>>,
 }
 
 impl Definition {
@@ -152,19 +158,22 @@ pub struct JsonTypes {
     definitions: Vec<Definition>,
     roots: BTreeMap<SchemaId, DefinitionId>,
     fallbacks: BTreeSet<Fallback>,
+    pub(crate) misuses: BTreeSet<Misuse>,
 }
 
 /// The properties of a schema's records; `None` if they are not objects with named properties.
 pub fn fields(schema: &Schema, document: &schema::json_schema::Document) -> Option<Vec<Field>> {
+    Some(logical::typed_fields(schema, document)?.into_iter().map(|(field, _)| field).collect())
+}
+
+/// The types of one schema, without their final names, and the index of the type of its records.
+fn definitions_of(schema: &Schema, document: &schema::json_schema::Document) -> (Vec<Definition>, DefinitionId) {
     // As in [`JsonTypes`], each file has its own module, so a root that only refers to another file becomes a wrapper
     // type.
     let modules = schema.document_files.iter().enumerate().map(|(number, file)| (*file, number.to_string()));
     let mut reader = Reader::new(modules.collect());
     let root = reader.root(schema, document);
-    match reader.definitions.swap_remove(root).kind {
-        Kind::Struct { fields, .. } => Some(fields),
-        _ => None,
-    }
+    (reader.definitions, root)
 }
 
 impl JsonTypes {
@@ -179,7 +188,8 @@ impl JsonTypes {
             let root = *by_file.entry(schema.source).or_insert_with(|| reader.root(schema, document));
             roots.insert(id, root);
         }
-        let mut types = Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks };
+        let mut types =
+            Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks, misuses: reader.misuses };
         types.replace_ambiguous_enums();
         let keys: Vec<NameKey> = types.definitions.iter().map(|it| it.key(topology, &it.wanted)).collect();
         types.add_versions(&pinned);

@@ -2,6 +2,7 @@
 
 use schema::Document;
 use schema::avro::{NamedKind, Type};
+use schema::internal::LogicalType;
 use schema::protobuf::{self, Cardinality, FieldDescriptor, Kind};
 
 use super::json::{self, Shape};
@@ -64,7 +65,7 @@ pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<Recor
             Some(found)
         }
         (SchemaKind::Json { .. }, Document::Json(document)) => {
-            let fields = json::fields(schema, document)?;
+            let fields = json::logical::typed_fields(schema, document)?;
             Some(fields.into_iter().map(of_object).collect())
         }
         _ => None,
@@ -114,8 +115,8 @@ fn of_message(schema: &Schema, document: &protobuf::Document, field: &FieldDescr
     }
 }
 
-fn of_object(field: json::Field) -> RecordField {
-    let rust_type = of_shape(&field.shape);
+fn of_object((field, logical): (json::Field, Option<LogicalType>)) -> RecordField {
+    let rust_type = of_shape(&field.shape, logical);
     let rust_type = match rust_type {
         Some(rust_type @ RustType::Option(..)) => Some(rust_type),
         Some(rust_type) if !field.is_required => Some(RustType::Option(Box::new(rust_type), NullPlace::First)),
@@ -132,15 +133,18 @@ fn of_object(field: json::Field) -> RecordField {
     }
 }
 
-fn of_shape(shape: &Shape) -> Option<RustType> {
+fn of_shape(shape: &Shape, logical: Option<LogicalType>) -> Option<RustType> {
+    if let (Shape::Text | Shape::Signed | Shape::Unsigned, Some(declared)) = (shape, logical) {
+        return Some(declared.logical.map_or(RustType::Bytes, RustType::Logical));
+    }
     Some(match shape {
         Shape::Bool => RustType::Bool,
         Shape::Signed => RustType::I64,
         Shape::Number => RustType::F64,
         Shape::Text => RustType::String,
-        Shape::List(inner) => RustType::Vec(Box::new(of_shape(inner)?)),
-        Shape::Map(inner) => RustType::Map(Box::new(of_shape(inner)?)),
-        Shape::Option(inner) => RustType::Option(Box::new(of_shape(inner)?), NullPlace::First),
+        Shape::List(inner) => RustType::Vec(Box::new(of_shape(inner, logical)?)),
+        Shape::Map(inner) => RustType::Map(Box::new(of_shape(inner, logical)?)),
+        Shape::Option(inner) => RustType::Option(Box::new(of_shape(inner, logical)?), NullPlace::First),
         Shape::Any(_) | Shape::Null | Shape::Unsigned | Shape::Named(_) => return None,
     })
 }

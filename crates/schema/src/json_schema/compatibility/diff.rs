@@ -9,6 +9,7 @@ mod conditional;
 mod dependency;
 mod enumeration;
 mod items;
+mod logical;
 mod negation;
 mod number;
 mod object;

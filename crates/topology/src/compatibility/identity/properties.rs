@@ -18,6 +18,7 @@ use crate::expression::Expression;
 use crate::ir::{
     Emit, Join, Operation, Payload, Processor, Results, SchemaKind, Stage, StageId, Topology, WindowShape,
 };
+use crate::rust::json::logical::logical_types;
 use crate::rust::record;
 
 /// The properties that describe how the store of a stage encodes its keys and values.
@@ -67,6 +68,8 @@ pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) 
     }
     for value in values {
         add_wire_formats(topology, value, &mut properties);
+        let logical = topology.schemas_of(value).into_iter().flat_map(|id| logical_types(&topology[id]));
+        properties.extend(logical.map(|(name, part)| (format!("the logical type of `{name}`"), part.to_string())));
     }
     properties
 }

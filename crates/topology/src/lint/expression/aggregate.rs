@@ -56,7 +56,7 @@ pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) ->
             .label(place, "this type is not supported")
             .note(
                 "In Protobuf and JSON Schema, an aggregate function can compute a signed integer, a floating-point number, a \
-                 boolean, a string, bytes, or a list of those.",
+                 boolean, a string, bytes, a logical type, or a list of those.",
             )
             .help(help),
     )

@@ -96,6 +96,10 @@ fn same(inferred: &RustType, expected: &RustType) -> Option<bool> {
         // Inference does not track boxes, so a box and its content type may or may not match. Only a mismatch is
         // certain.
         (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
+        // The precision is no part of the Rust type.
+        (R::Logical(Logical::Decimal { scale, .. }), R::Logical(Logical::Decimal { scale: other, .. })) => {
+            Some(scale == other)
+        }
         _ => Some(inferred == expected),
     }
 }

@@ -45,7 +45,15 @@ pub(super) fn check(
             (is_displayed(inferred, types), "a header", help.to_owned())
         }
         Purpose::Time => {
-            let help = "write a timestamp, or epoch milliseconds as an `i64`";
+            let help = match value {
+                Some(Inferred::Rust(RustType::Logical(Logical::LocalTimestampMillis))) => {
+                    "a local timestamp has no time zone; if it is in UTC, write `TimestampMillis(FIELD.0)`"
+                }
+                Some(Inferred::Rust(RustType::Logical(Logical::LocalTimestampMicros))) => {
+                    "a local timestamp has no time zone; if it is in UTC, write `TimestampMicros(FIELD.0)`"
+                }
+                _ => "write a timestamp, or epoch milliseconds as an `i64`",
+            };
             (value.is_none_or(|value| is_time(&value)), "`time`", help.to_owned())
         }
         Purpose::Partition => (is_integer(inferred), "`partition`", "write an integer that cannot be null".to_owned()),

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::ident::{allocate, snake_case};
-use super::{Definition, DefinitionId, Fallback, Field, Kind, Shape};
+use super::{Definition, DefinitionId, Fallback, Field, Kind, Misuse, Shape};
 use crate::ir::Schema;
 use crate::source::FileId;
+use schema::internal::{LogicalType, LogicalTypeError};
 use schema::json::{Json, JsonKind, Member};
 use schema::json_schema::{Document, Node};
 
@@ -29,6 +30,9 @@ pub(super) struct Reader {
     /// The references that have been followed since the last definition. This detects a cycle of only references and
     /// lists, which would recurse forever.
     following: BTreeSet<Key>,
+    /// The logical type within the shape that was just read. The definition that gets the shape takes it.
+    logical: Option<LogicalType>,
+    pub(super) misuses: BTreeSet<Misuse>,
     pub(super) definitions: Vec<Definition>,
     pub(super) fallbacks: BTreeSet<Fallback>,
 }
@@ -69,6 +73,8 @@ impl Reader {
             modules,
             known: BTreeMap::new(),
             following: BTreeSet::new(),
+            logical: None,
+            misuses: BTreeSet::new(),
             definitions: Vec::new(),
             fallbacks: BTreeSet::new(),
         }
@@ -80,7 +86,11 @@ impl Reader {
         match self.shape(at) {
             // If the root is a reference, use its target type. A type from another file gets a wrapper instead.
             Shape::Named(id) if self.key(at).0 == self.definitions[id].module => id,
-            shape => self.add(at, Kind::Wrapper(shape)),
+            shape => {
+                let id = self.add(at, Kind::Wrapper(shape));
+                self.definitions[id].logical.push(self.logical.take());
+                id
+            }
         }
     }
 
@@ -99,7 +109,15 @@ impl Reader {
         let (module, ..) = self.key(at);
         let wanted = at.name().to_owned();
         let location = at.schema.location(at.node.place());
-        self.definitions.push(Definition { module, wanted, name: String::new(), doc, kind, location });
+        self.definitions.push(Definition {
+            module,
+            wanted,
+            name: String::new(),
+            doc,
+            kind,
+            location,
+            logical: Vec::new(),
+        });
         self.definitions.len() - 1
     }
 
@@ -146,6 +164,10 @@ impl Reader {
         self.fallbacks.extend(location.map(|location| Fallback { location, reason }));
     }
 
+    fn report(&mut self, at: At<'_>, LogicalTypeError { place, message, help }: LogicalTypeError) {
+        self.misuses.extend(at.schema.location(place).map(|location| Misuse { location, message, help }));
+    }
+
     fn shape_of(&mut self, at: At<'_>) -> Shape {
         if at.depth > MAX_DEPTH || at.unnamed > MAX_UNNAMED_DEPTH {
             return Shape::Any(TOO_DEEP);
@@ -154,6 +176,10 @@ impl Reader {
             return Shape::Any("it is a schema itself");
         }
         let JsonKind::Object(_) = &at.node.json().kind else { return Shape::Any("") };
+        match LogicalType::of(at.node) {
+            Ok(logical) => self.logical = logical,
+            Err(error) => self.report(at, error),
+        }
         if let Some(reference) = at.node.reference() {
             let Some(node) = at.node.resolve(reference) else { return Shape::Any("its reference does not resolve") };
             let name = reference.rsplit(['/', '#']).find(|part| !part.is_empty()).unwrap_or(at.wanted);
@@ -247,6 +273,12 @@ impl Reader {
         for branch in branches {
             let wanted = format!("{}{}", at.name(), named.len() + 1);
             let shape = self.shape(At { wanted: &wanted, unnamed: 0, ..at.inner(branch, at.wanted) });
+            if self.logical.take().is_some() {
+                let message = "a branch of a union cannot have a logical type".to_owned();
+                let help =
+                    "make the value a property of an object, or remove all other branches except `null`".to_owned();
+                self.report(at, LogicalTypeError { place: at.node.place_of(branch), message, help });
+            }
             if named.iter().all(|(_, other)| *other != shape) {
                 named.push((self.describe(&shape), shape));
             }
@@ -348,6 +380,7 @@ impl Reader {
     /// A struct with the properties of all these parts.
     fn object(&mut self, at: At<'_>, parts: &[Node<'_>]) -> Shape {
         self.define(at, |reader| {
+            let id = reader.definitions.len() - 1;
             let required: Vec<&str> = parts
                 .iter()
                 .filter_map(|part| part.get("required")?.as_array())
@@ -370,12 +403,14 @@ impl Reader {
                         is_required: required.contains(&&*member.key),
                         shape: reader.shape(inner),
                     });
+                    reader.definitions[id].logical.push(reader.logical.take());
                 }
             }
             let rest = match parts {
                 [only] => reader.rest(at, *only),
                 _ => None,
             };
+            reader.definitions[id].logical.push(reader.logical.take());
             let keys: Vec<&str> = fields.iter().map(|field| field.key.as_str()).collect();
             let idents = allocate(&keys, snake_case, &BTreeSet::new());
             let is_taken = idents.iter().any(|ident| ident == "rest");

@@ -2,8 +2,8 @@
 //! functions that it has dropped. This mirrors the encodings of the functions that retract nothing.
 
 use serde_json::Value;
-use topology_codec::Cursor;
 use topology_codec::state_schema::{Function, RowType};
+use topology_codec::{Cursor, Decimal};
 
 use super::function::{Measure, measure};
 use crate::schema::resolution::{Plan, UnknownSymbols};
@@ -99,6 +99,11 @@ impl Shape {
             "F32" => Self::Measured(measure::<f32>),
             "F64" => Self::Measured(measure::<f64>),
             "String" => Self::Measured(measure::<String>),
+            "Logical" => match names.next()?.split(' ').next()? {
+                "Decimal" => Self::Measured(measure::<Decimal<0>>),
+                "Uuid" => Self::Measured(measure::<String>),
+                _ => Self::Measured(measure::<i64>),
+            },
             "Bytes" => Self::Measured(measure::<Vec<u8>>),
             _ => return None,
         })

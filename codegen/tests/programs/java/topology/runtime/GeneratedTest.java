@@ -11,6 +11,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import codegentestsprojectsformats.events.json.choices.Choices;
 import codegentestsprojectsformats.events.json.choices.Expression;
 import codegentestsprojectsformats.events.json.hard.Hard;
+import codegentestsprojectsformats.events.json.row.Row;
 import codegentestsprojectsjava.DoublingService;
 import codegentestsprojectsjava.NewService;
 import codegentestsprojectsjava.Topics;
@@ -19,10 +20,12 @@ import codegentestsschemasfiles.events.defaults.Defaults;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.reflect.Method;
+import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -44,6 +47,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import topology.runtime.codec.AvroResolver;
 import topology.runtime.codec.Contract;
+import topology.runtime.codec.DecodeException;
 import topology.runtime.codec.EncodeException;
 import topology.runtime.codec.JsonNullable;
 import topology.runtime.codec.SchemaType;
@@ -180,6 +184,25 @@ class GeneratedTest {
         assertArrayEquals(bytes, copy(type, bytes));
         assertEquals(JsonNullable.of(null), type.read(bytes, 0).nullableToo());
         assertEquals(JsonNullable.absent(), type.read(bytes, 0).nullableByAny());
+    }
+
+    @Test
+    void logicalTypesInJsonHaveTheNotationOfRust() throws IOException {
+        SchemaType<Row> type = SchemaType.json(UNUSED, Row::read, Row::write);
+        List<String> lines = Files.readAllLines(Path.of(System.getProperty("projects"), "formats/logical.txt"));
+        for (String line : lines.subList(1, lines.size())) {
+            String[] parts = line.split(" \\| ");
+            byte[] input = Utf8.encode("{\"" + parts[0] + "\":" + parts[1] + "}");
+            byte[] output = parts[2].equals("=") ? input : Utf8.encode("{\"" + parts[0] + "\":" + parts[2] + "}");
+            if (parts[2].equals("!")) {
+                assertThrows(DecodeException.class, () -> type.read(input, 0), line);
+            } else {
+                assertArrayEquals(output, copy(type, input), line);
+            }
+        }
+        Row row = type.read(Utf8.encode("{\"amount\":\"1.5\",\"at_millis\":-1}"), 0);
+        assertEquals(new BigDecimal("1.50"), row.amount());
+        assertEquals(Instant.ofEpochMilli(-1), row.atMillis());
     }
 
     @Test

@@ -1,6 +1,6 @@
 //! Compares two schemas of any kind, by dispatching on their kinds.
 
-use super::{annotation, array, combined, conditional, enumeration, negation, number, object, string};
+use super::{annotation, array, combined, conditional, enumeration, logical, negation, number, object, string};
 use crate::json_schema::compatibility::comparison::{Comparison, places_of};
 use crate::json_schema::compatibility::finding::{Findings, Outcome, Places, Wanted};
 use crate::json_schema::compatibility::model::{Aspect, Combined, Criterion, Kind, Part, Schema};
@@ -60,6 +60,7 @@ impl<'a> Pair<'_, 'a> {
             (Kind::Conditional, Kind::Conditional) => return conditional::compare(context, out, from, to),
             _ => return self.type_changed(out),
         }
+        logical::compare(out, from, to);
         if self.reader.is_typed && !self.writer.is_typed {
             let what = format!("the reader accepts only {}, and the writer has no `type`", self.reader.describe());
             out.add(extra::TYPE_ADDED, "/type", places_of("type", from, to), what);

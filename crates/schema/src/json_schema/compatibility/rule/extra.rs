@@ -84,6 +84,17 @@ rules! {
         "Confluent does not compare them. Readers decode the string in another way, and some validators reject it.",
         "Keep them, or add a new property for the new encoding.",
     ]
+    LOGICAL_TYPE_ADDED Risky [
+        "The reader has an `x-topology-type` and the writer has none.",
+        "Confluent does not compare it. Generated code cannot read a value that is not of that type.",
+        "Make sure that all existing values are of that type, or add a new property for it.",
+        "Keep `x-topology-type` until every reader has the new schema.",
+    ]
+    LOGICAL_TYPE_CHANGED Risky [
+        "`x-topology-type` or `x-topology-scale` has changed.",
+        "Confluent does not compare them. Generated code reads an integer in the wrong unit, and cannot read a string with more digits than its type.",
+        "Keep the type and the scale, or add a new property for the new ones.",
+    ]
     BOUND_BECAME_EXCLUSIVE Risky [
         "A flag makes an inclusive bound exclusive.",
         "In draft 4, `exclusiveMaximum: true` rejects the `maximum` itself, which was allowed. Confluent compares the bounds and not the flags.",

@@ -84,7 +84,14 @@ impl Topology {
     /// Describes what the numbers in a field mean: the symbol at each position of an enum, or the unit. Each symbol and
     /// unit is a separate entry, so that appending a symbol or adding a unit changes no existing entry.
     fn meanings(&self, path: &str, part: &Part) -> Vec<(String, String)> {
-        let Part::Avro(read) = part else { return Vec::new() };
+        let read = match part {
+            Part::Avro(read) => read,
+            Part::Property(RustType::Logical(logical)) => &Type::Logical(*logical),
+            Part::Property(RustType::Option(inner, _) | RustType::Vec(inner)) => {
+                return self.meanings(path, &Part::Property((**inner).clone()));
+            }
+            _ => return Vec::new(),
+        };
         if let Some(symbols) = self.symbols(read) {
             let entry = |(index, symbol): (usize, &Symbol)| (format!("{path}#{index}"), symbol.name.to_string());
             return symbols.iter().enumerate().map(entry).collect();

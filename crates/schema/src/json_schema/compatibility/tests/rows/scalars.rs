@@ -69,6 +69,21 @@ pub(super) const ROWS: &[Row] = &[
         &["FORMAT_CHANGED #/format", "CONTENT_CHANGED #/contentEncoding"],
     ),
     (
+        "a logical type is added",
+        [r#"{"type":"string"}"#, r#"{"type":"string","x-topology-type":"uuid"}"#],
+        &["LOGICAL_TYPE_ADDED #/x-topology-type"],
+        &[],
+    ),
+    (
+        "an integer gets another unit",
+        [
+            r#"{"type":"integer","x-topology-type":"time-millis"}"#,
+            r#"{"type":"integer","x-topology-type":"time-micros"}"#,
+        ],
+        &["LOGICAL_TYPE_CHANGED #/x-topology-type"],
+        &["LOGICAL_TYPE_CHANGED #/x-topology-type"],
+    ),
+    (
         "numbers are compared as decimals: 1e1 is 10",
         [r#"{"type":"number","maximum":1e1,"minimum":0}"#, r#"{"type":"number","maximum":10,"minimum":-0.5}"#],
         &["MINIMUM_DECREASED #/minimum"],
