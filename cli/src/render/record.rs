@@ -1,7 +1,7 @@
 //! Renders a record as one line: position, timestamp, key, value and headers.
 
 use operate::context::VALUE_TYPE;
-use operate::internal::content::{Content, hex};
+use operate::internal::content::{Content, hex, visible};
 pub(crate) use operate::text::harmless;
 use records::Place;
 use serde_json::Value;
@@ -62,10 +62,22 @@ fn header(content: Content<'_>) -> String {
 /// The content with its label; `None` for null. Text needs no label, and binary data is recognizable by its `0x`.
 pub(crate) fn inline(content: Content<'_>, formats: Formats) -> Option<String> {
     let note = content.unknown_fields().map(|note| format!(" ({note})")).unwrap_or_default();
+    if formats == Formats::Implied
+        && let Some(json) = json_in_bytes(content)
+    {
+        return Some(visible(&json));
+    }
     let text = content.line(usize::MAX)? + &note;
     Some(match content.format()? {
         "text" | "uuid_text" | "binary" => text,
         _ if formats == Formats::Implied => text,
         format => format!("({format}) {text}"),
     })
+}
+
+/// The text of declared `bytes` that are a JSON object or array, as connectors write them.
+fn json_in_bytes(content: Content<'_>) -> Option<String> {
+    let is_candidate = content.format()? == "binary" && matches!(content.bytes(1)[..], [b'{' | b'[']);
+    let text = String::from_utf8(is_candidate.then(|| content.bytes(usize::MAX))?).ok()?;
+    serde_json::from_str::<serde::de::IgnoredAny>(&text).is_ok().then_some(text)
 }

@@ -191,6 +191,18 @@ fn the_console_and_the_command_line_filter_mixed_formats_alike() {
 }
 
 #[test]
+fn tail_prints_json_in_declared_bytes_as_text() {
+    let project = TestProject::start();
+    fill(&project, "raw", &[Some(br#"{"id":1}"#.to_vec()), Some(b"{".to_vec()), Some(vec![0xff; 100])]);
+    let manifest = project.path().join("topology.yaml");
+    topology_tests::project::edit(&manifest, "  notes: ", "  raw: { key: bytes, value: bytes }\n  notes: ");
+    let shown = project.run(&["topic", "tail", "raw", "--until-end"]).expect_code(0);
+    assert_contains(&shown.stdout, &[r#"  {"id":1}  {"id":1}  "#, "  0x7b  0x7b  ", "  -  0xffff"]);
+    let chosen = project.run(&["topic", "tail", "raw", "--until-end", "--value-deserializer", "binary"]);
+    assert_contains(&chosen.stdout, &["0x7b226964223a317d"]);
+}
+
+#[test]
 fn the_link_of_a_key_selects_only_that_key() {
     let project = TestProject::start();
     let texts = ["1", "\"1\"", "0xdeadbeef", "3q2+7w==", "", "a ", "\"a \"", "test", "{\n}"];

@@ -1,11 +1,15 @@
 //! `topic tail`: prints the records of a topic as they arrive.
 
+use std::borrow::Cow;
 use std::ops::ControlFlow;
 
 use operate::monitor::{Isolation, Omission, OmissionReason};
 use operate::topic::{ScanEvent, ScanProgress, TopicScan};
 use records::Point;
-use records::internal::Deserializers;
+use records::internal::{Deserializers, FORBIDDEN_NULL};
+use serde_json::Value;
+use topology::Topology;
+use topology::ir::{Payload, Service};
 
 use crate::args::{Format, IsolationLevel, TailArgs};
 use crate::command::Scope;
@@ -24,6 +28,7 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         Deserializers { key: args.key_deserializer, value: args.value_deserializer, headers: args.header_deserializer };
     let is_declared = context.declared(&topic).is_some() && chosen == Deserializers::default();
     let formats = if is_declared { Formats::Implied } else { Formats::Labelled };
+    let allows_null_key = context.topology().is_some_and(|topology| has_opaque_keys(topology, &topic));
     let isolation = match args.isolation_level {
         IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
         IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,
@@ -40,7 +45,8 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         match (event, args.format) {
             (ScanEvent::Record(_, _, document), Format::Json) => terminal.result(&format!("{document}\n")),
             (ScanEvent::Record(found, _, document), Format::Human) => {
-                terminal.result(&record::line(&found.place, document, formats, terminal.color_stdout));
+                let shown = if allows_null_key { with_null_key(document) } else { Cow::Borrowed(document) };
+                terminal.result(&record::line(&found.place, &shown, formats, terminal.color_stdout));
             }
             (ScanEvent::Inapplicable(why), _) => terminal.report(&format!("warning: so far, {}", harmless(why))),
             (ScanEvent::Omitted(omission), _) => report_omission(omission, terminal),
@@ -64,6 +70,24 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         report_filter(&progress, scope)?;
     }
     Ok(ExitStatus::Clean)
+}
+
+/// Whether the keys are `bytes` that no service reads, so that none can fail on a null key.
+fn has_opaque_keys(topology: &Topology, name: &str) -> bool {
+    let mut read = topology.services.iter().flat_map(Service::reads);
+    topology.topics.iter().any(|topic| topic.name.as_str() == name && topic.key.value == Payload::Bytes)
+        && read.all(|topic| topology[topic.value].name.as_str() != name)
+}
+
+/// The record without the failure for its null key.
+fn with_null_key(document: &Value) -> Cow<'_, Value> {
+    let mut document = Cow::Borrowed(document);
+    if document["unreadable"]["key"]["reason"] == FORBIDDEN_NULL
+        && let Some(failures) = document.to_mut()["unreadable"].as_object_mut()
+    {
+        failures.remove("key");
+    }
+    document
 }
 
 fn report_omission(omission: &Omission, terminal: Terminal) {
