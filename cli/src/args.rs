@@ -40,7 +40,9 @@ pub(crate) use self::cluster::{
     BrokerOptions, ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterServeArgs, ClusterStatusArgs,
     ClusterUpArgs, CoordinatorKind, DataDirArgs, FaultCommand, RequestArgs,
 };
-pub(crate) use self::connectors::{ConnectorChangeArgs, ConnectorsArgs, ConnectorsCommand, ConnectorsStatusArgs};
+pub(crate) use self::connectors::{
+    ConnectorChangeArgs, ConnectorsArgs, ConnectorsCommand, ConnectorsSchemasArgs, ConnectorsStatusArgs,
+};
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs};

@@ -14,6 +14,8 @@ pub(crate) struct ConnectorsArgs {
 pub(crate) enum ConnectorsCommand {
     /// Show the status of connectors and their tasks, and the lag of sinks
     Status(ConnectorsStatusArgs),
+    /// Write the JSON Schemas of the tables that sources list, from their databases
+    Schemas(ConnectorsSchemasArgs),
     /// Pause a connector and its tasks
     Pause(ConnectorChangeArgs),
     /// Resume a paused or stopped connector, and wait until its tasks run
@@ -36,6 +38,19 @@ pub(crate) struct ConnectorsStatusArgs {
     pub(crate) format: Format,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsSchemasArgs {
+    /// Read only the tables of this source. Default: all sources that have `tables`.
+    #[arg(value_name = "CONNECTOR")]
+    pub(crate) connector: Option<String>,
+    /// Write nothing, and exit with 1 if a file is missing or outdated.
+    #[arg(long)]
+    pub(crate) check: bool,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
 }
 
 /// Options of the commands that work on one connector.

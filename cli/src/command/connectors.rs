@@ -1,9 +1,12 @@
 //! `connectors`: shows the status and the offsets of connectors, and pauses, resumes, restarts or resets them.
 
+mod schemas;
+
 use operate::connectors::{
     self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary,
 };
 use operate::context::ClusterContext;
+use operate::internal::databases;
 use operate::text::harmless;
 use provision::lag::Quantity;
 use provision::{GroupStatus, Subscription};
@@ -21,6 +24,7 @@ use crate::table::Table;
 pub(crate) fn run(command: ConnectorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
         ConnectorsCommand::Status(args) => status(&args, scope)?,
+        ConnectorsCommand::Schemas(args) => schemas::run(&args, scope)?,
         ConnectorsCommand::Offsets(args) => {
             let report = connectors::offsets(&Session::open(scope, &args.endpoints)?.context, &args.name)?;
             reports::print(&report, offsets_text, args.format, scope.terminal);
@@ -60,10 +64,16 @@ fn change(
 }
 
 fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
-    let context = Session::open(scope, &args.endpoints)?.context;
+    let Session { context, project, .. } = Session::open(scope, &args.endpoints)?;
     let listing = connectors::list(&context, args.connector.as_deref())?;
     let lags = lags(&context, &listing)?;
-    let text = match (args.format, &args.connector) {
+    let findings = match context.topology().zip(project) {
+        Some((topology, project)) => interrupt::block_on(async {
+            Ok(databases::findings(topology, &project.root, args.connector.as_deref()).await)
+        })?,
+        None => Vec::new(),
+    };
+    let mut text = match (args.format, &args.connector) {
         (Format::Human, None) => connector_table(listing.connectors.iter().zip(lags)),
         (Format::Human, Some(_)) => {
             connector_table(listing.connectors.iter().zip(lags))
@@ -75,9 +85,15 @@ fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
                 document["connectors"][index]["lag"] = json!(lag.map(|lag| lag.value));
                 document["connectors"][index]["lag_accuracy"] = json!(lag.map(|lag| lag.accuracy));
             }
+            if !findings.is_empty() {
+                document["database_findings"] = json!(findings);
+            }
             reports::json(&document)
         }
     };
+    if args.format == Format::Human {
+        text.extend(findings.iter().map(ToString::to_string));
+    }
     scope.terminal.result(&text);
     Ok(())
 }

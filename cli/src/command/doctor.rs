@@ -2,7 +2,7 @@
 
 mod toolchain;
 
-use operate::internal::plan;
+use operate::internal::{databases, plan};
 use provision::doctor::{Check, CheckStatus, diagnose};
 use serde_json::json;
 use topology::ir::Cluster;
@@ -31,6 +31,7 @@ pub(crate) fn run(args: &DoctorArgs, scope: &Scope) -> Result<ExitStatus, Failur
                 vec![check("connection", failure.problem(), failure.remedy().unwrap_or_default())]
             }
         };
+        checks.extend(databases::diagnose(topology, &project.root).await);
         checks.extend(toolchain::check(topology, environment, &project.root).await);
         Ok::<_, Failure>(checks)
     })?;

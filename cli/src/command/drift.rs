@@ -1,12 +1,14 @@
 //! `drift`: shows what has changed on a cluster since the manifest was applied.
 
+use operate::internal::databases::{self, DatabaseFinding};
 use operate::internal::{connect, plan};
+use serde_json::json;
 
 use crate::args::{DriftArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::{planning, unresponsive};
+use crate::{interrupt, planning, reports, unresponsive};
 
 pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
@@ -28,15 +30,25 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
         scope.terminal.report(&acceptance.to_text(false));
         Ok(acceptance.remaining)
     })?;
+    let findings = interrupt::block_on(async { Ok(databases::findings(topology, &project.root, None).await) })?;
+    let has_errors = findings.iter().any(DatabaseFinding::is_error);
+    let of_databases: String = findings.iter().map(ToString::to_string).collect();
     scope.terminal.result(&match args.format {
-        Format::Human => drift.to_text(scope.terminal.color_stdout),
+        Format::Human if has_errors && drift.changes.is_empty() && drift.unreadable.is_empty() => {
+            format!(
+                "Drift: the cluster is as last applied, but a database does not match the manifest.\n{of_databases}"
+            )
+        }
+        Format::Human => drift.to_text(scope.terminal.color_stdout) + &of_databases,
         Format::Json => {
-            let document = serde_json::to_string_pretty(&drift);
-            document.map_err(|error| Failure::environment("the drift report could not be written").because(&error))?
-                + "\n"
+            let mut document = json!(drift);
+            if !findings.is_empty() {
+                document["database_findings"] = json!(findings);
+            }
+            reports::json(&document)
         }
     });
-    if args.detailed_exitcode && !drift.changes.is_empty() {
+    if args.detailed_exitcode && (!drift.changes.is_empty() || has_errors) {
         return Ok(ExitStatus::Changes);
     }
     if drift.unreadable.iter().any(|unreadable| !unreadable.partial) {

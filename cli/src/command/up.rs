@@ -229,6 +229,7 @@ impl Job<'_> {
                     | Notice::SourceTruncated { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }
+                    | Notice::Database { .. }
                     | Notice::EncodingChanges { .. }
                     | Notice::AbandonedTopicNotChecked { .. }
                     | Notice::UsersNotCompared { .. }

@@ -9,6 +9,7 @@
 //! * [`console`]: the backend of the console; [`content`]: the notation of keys, values and headers.
 //! * [`offsets`]: skipping one record of a pack.
 //! * [`savepoint`]: draining processors before they stop.
+//! * [`databases`]: the checks and the schemas of captured tables.
 //! * [`adoption`]: `topology processors adopt`.
 //! * [`backfill`]: reading some stages from their sources again.
 //! * [`remedy`]: the checks before a replay or a reset.
@@ -24,6 +25,7 @@ pub mod affected;
 pub mod local;
 pub mod group_status;
 pub mod console;
+pub mod databases;
 pub mod adoption;
 pub mod registry_export;
 pub mod import;

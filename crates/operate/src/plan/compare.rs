@@ -14,6 +14,7 @@ use super::{
     origin, partial, partitioning, paths, pipeline, state, truncated_sources, wire_format,
 };
 use crate::failure::Failure;
+use crate::internal::databases;
 
 /// The resources that the manifest declares, including ACLs.
 pub fn declared(request: &PlanRequest<'_>) -> Desired {
@@ -83,6 +84,9 @@ pub(super) async fn observe_and_plan(
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
         let pinned = key_versions::check(topology, &observed, connection, &mut plan)?;
         Box::pin(encoding::check(topology, (&observed, &pinned), connection, &mut plan)).await;
+        if !observed.connect.targets.is_empty() {
+            Box::pin(databases::check_plan(topology, request.root, &mut plan)).await;
+        }
     }
     let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);
     if is_strimzi && plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_))) {
