@@ -1,6 +1,7 @@
 //! Tests Kafka Connect connectors.
 
 mod acls;
+mod databases;
 mod equality;
 mod faults;
 mod import;
