@@ -41,7 +41,8 @@ pub(crate) use self::cluster::{
     ClusterUpArgs, CoordinatorKind, DataDirArgs, FaultCommand, RequestArgs,
 };
 pub(crate) use self::connectors::{
-    ConnectorChangeArgs, ConnectorsArgs, ConnectorsCommand, ConnectorsSchemasArgs, ConnectorsStatusArgs,
+    ConnectorChangeArgs, ConnectorsArgs, ConnectorsCommand, ConnectorsSchemasArgs, ConnectorsSnapshotArgs,
+    ConnectorsStatusArgs,
 };
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;

@@ -179,6 +179,7 @@ async fn attempt(
     let progress = |event: Event<'_>| match event {
         Event::Copying { step, copied, bytes } => copying.bytes(step, copied, bytes),
         Event::CopyingRecords { step, copied, records } => copying.records(step, copied, records),
+        Event::Snapshotting { step, status, .. } => copying.snapshot(step, status),
         Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
             let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
             terminal.step("Applied", &format!("{step}{note}"));

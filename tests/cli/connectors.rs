@@ -8,5 +8,6 @@ mod import;
 mod mirror;
 mod project;
 mod rebalance;
+mod snapshots;
 mod status;
 mod worker;

@@ -24,6 +24,8 @@ pub(crate) enum ConnectorsCommand {
     Restart(ConnectorChangeArgs),
     /// Show the committed offsets of a connector
     Offsets(ConnectorArgs),
+    /// Copy the tables of a source again, and delete the rows that only their topics have
+    Snapshot(ConnectorsSnapshotArgs),
     /// Delete the offsets of a connector, so that it reads everything again
     Reset(ConnectorsResetArgs),
 }
@@ -51,6 +53,15 @@ pub(crate) struct ConnectorsSchemasArgs {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsSnapshotArgs {
+    #[command(flatten)]
+    pub(crate) connector: ConnectorArgs,
+    /// Tables, as `tables` lists them. Default: all of them.
+    #[arg(value_name = "TABLE")]
+    pub(crate) tables: Vec<String>,
 }
 
 /// Options of the commands that work on one connector.

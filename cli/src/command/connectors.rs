@@ -1,6 +1,7 @@
 //! `connectors`: shows the status and the offsets of connectors, and pauses, resumes, restarts or resets them.
 
 mod schemas;
+mod snapshot;
 
 use operate::connectors::{
     self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary,
@@ -29,6 +30,7 @@ pub(crate) fn run(command: ConnectorsCommand, scope: &Scope) -> Result<ExitStatu
             let report = connectors::offsets(&Session::open(scope, &args.endpoints)?.context, &args.name)?;
             reports::print(&report, offsets_text, args.format, scope.terminal);
         }
+        ConnectorsCommand::Snapshot(args) => snapshot::run(&args, scope)?,
         ConnectorsCommand::Pause(args) => change(ConnectorOperation::Pause, &args, scope, |_, _| Ok(true))?,
         ConnectorsCommand::Resume(args) => change(ConnectorOperation::Resume, &args, scope, |_, _| Ok(true))?,
         ConnectorsCommand::Restart(args) => change(ConnectorOperation::Restart, &args, scope, |_, _| Ok(true))?,
@@ -67,6 +69,7 @@ fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
     let Session { context, project, .. } = Session::open(scope, &args.endpoints)?;
     let listing = connectors::list(&context, args.connector.as_deref())?;
     let lags = lags(&context, &listing)?;
+    let stale = operate::internal::snapshot::not_in_sync(&context, &listing, &scope.terminal)?;
     let findings = match context.topology().zip(project) {
         Some((topology, project)) => interrupt::block_on(async {
             Ok(databases::findings(topology, &project.root, args.connector.as_deref()).await)
@@ -82,6 +85,9 @@ fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
         (Format::Json, _) => {
             let mut document = json!(listing);
             for (index, lag) in lags.into_iter().enumerate() {
+                if let Some(tables) = stale.get(&listing.connectors[index].name) {
+                    document["connectors"][index]["not_in_sync"] = json!(tables);
+                }
                 document["connectors"][index]["lag"] = json!(lag.map(|lag| lag.value));
                 document["connectors"][index]["lag_accuracy"] = json!(lag.map(|lag| lag.accuracy));
             }
@@ -93,6 +99,7 @@ fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
     };
     if args.format == Format::Human {
         text.extend(findings.iter().map(ToString::to_string));
+        text += &snapshot::stale_text(&stale);
     }
     scope.terminal.result(&text);
     Ok(())

@@ -39,6 +39,11 @@ impl CopyProgress {
         self.print_rate_limited(&format!("{step}: about {copied} of {records}; after Ctrl-C the next `apply` resumes"));
     }
 
+    /// Prints how far a snapshot has come.
+    pub(super) fn snapshot(&self, step: &str, status: &str) {
+        self.print_rate_limited(&format!("{step}: {status}; after Ctrl-C the next `apply` resumes"));
+    }
+
     fn print_rate_limited(&self, text: &str) {
         let mut printed = self.printed.lock().expect("printing does not panic");
         if printed.is_none_or(|printed| printed.elapsed() >= INTERVAL) {

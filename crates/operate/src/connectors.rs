@@ -2,9 +2,11 @@
 //!
 //! * `control`: a connector that the manifest owns, and waiting for its state.
 //! * `change`: pausing, resuming, restarting and resetting it.
+//! * `snapshot`: copying the tables of a source again.
 
 mod control;
 mod change;
+pub(crate) mod snapshot;
 
 use provision::Connection;
 use provision::connect::{ConnectClient, ConnectorStatus};

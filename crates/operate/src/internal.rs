@@ -10,6 +10,7 @@
 //! * [`offsets`]: skipping one record of a pack.
 //! * [`savepoint`]: draining processors before they stop.
 //! * [`databases`]: the checks and the schemas of captured tables.
+//! * [`snapshot`]: `topology connectors snapshot`.
 //! * [`adoption`]: `topology processors adopt`.
 //! * [`backfill`]: reading some stages from their sources again.
 //! * [`remedy`]: the checks before a replay or a reset.
@@ -45,6 +46,10 @@ pub mod remedy {
 
 pub mod savepoint {
     pub use crate::savepoint::stop::stop_at_savepoints;
+}
+
+pub mod snapshot {
+    pub use crate::connectors::snapshot::{SnapshotReport, not_in_sync, snapshot};
 }
 
 pub mod git {

@@ -1,11 +1,12 @@
 //! Plans and runs an operation on a connector.
 
 use provision::connect::{ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
+use provision::internal::{LOST_DELETIONS, SnapshotScope, captures_changes};
 use serde::Serialize;
 use topology::ir::{ConnectorKind, Start};
 
 use super::control::{OwnedConnector, is_paused, missing};
-use super::{ConnectorHealth, ConnectorOperation, sorted_offsets};
+use super::{ConnectorHealth, ConnectorOperation, snapshot, sorted_offsets};
 use crate::FORMAT_VERSION;
 use crate::context::ClusterContext;
 use crate::event::Observer;
@@ -13,10 +14,13 @@ use crate::failure::Failure;
 
 const SKIP_RISK: &str = "It continues at the end of its topics, because its `auto.offset.reset` is `latest`. The records \
                          that it has not read yet are skipped.";
+const SNAPSHOT_RISK: &str = "It takes a new snapshot of all its tables. Consumers get every row again, and a tombstone for \
+                             each deleted row, but not the changes in between.";
 
 /// An operation on a connector that the manifest owns.
 #[derive(Debug)]
 pub struct ConnectorChange<'c> {
+    context: &'c ClusterContext,
     connector: OwnedConnector<'c>,
     operation: ConnectorOperation,
     risk: Option<&'static str>,
@@ -49,9 +53,11 @@ impl<'c> ConnectorChange<'c> {
         let connector = OwnedConnector::find(context, name)?.ok_or_else(|| missing(name))?;
         let risk = match (connector.declared.kind, super::manifest(context)?.sink_start(connector.declared)) {
             (ConnectorKind::Sink, Start::Latest) => SKIP_RISK,
+            _ if connector.declared.capture.is_some() => SNAPSHOT_RISK,
+            (ConnectorKind::Source, _) if captures_changes(&connector.declared.class.value) => LOST_DELETIONS,
             (kind, _) => reset_risk(kind),
         };
-        Ok(Self { connector, operation, risk: (operation == ConnectorOperation::Reset).then_some(risk) })
+        Ok(Self { context, connector, operation, risk: (operation == ConnectorOperation::Reset).then_some(risk) })
     }
 
     /// Reports what the operation would do.
@@ -78,7 +84,13 @@ impl<'c> ConnectorChange<'c> {
             ConnectorOperation::Pause => connector.pause()?,
             ConnectorOperation::Resume => connector.resume()?,
             ConnectorOperation::Restart => connector.restart_failed(&connector.status()?)?,
+            ConnectorOperation::Reset
+                if connector.declared.capture.is_some() && !connector.status()?.is_suspended() =>
+            {
+                snapshot::take(self.context, connector.declared, SnapshotScope::Reset, observer)?;
+            }
             ConnectorOperation::Reset => {
+                snapshot::require(self.context, connector.declared, observer)?;
                 report.offsets = connector.while_stopped(observer, || {
                     // Stopping has committed the latest offsets.
                     let offsets = self.offsets()?;

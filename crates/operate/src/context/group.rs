@@ -116,7 +116,7 @@ impl ClusterContext {
         }
         if connector.is_some() {
             return Err(Failure::usage(format!("`{name}` is a source connector, so it has no consumer group"))
-                .help(format!("use `topology connectors offsets {name}` or `topology connectors reset {name}`")));
+                .help(format!("use `topology connectors offsets {name}`")));
         }
         let group = GroupId::existing(&id).ok_or_else(|| self.unknown(name))?;
         Ok(Owner { service: None, group })

@@ -164,7 +164,7 @@ pub(super) async fn apply<'a>(
             Box::pin(topic::rename::apply::apply(cluster, step, change, journal)).await;
         }
     }
-    Box::pin(connector::apply::apply((connection, &plan.cluster_id), work.connectors, journal)).await;
+    Box::pin(connector::apply::apply(cluster, (connection, &plan.cluster_id), work.connectors, journal)).await;
     if journal.all_succeeded() {
         Box::pin(delete((cluster, registry), (plan, passwords), work.deletions, journal)).await;
     } else {
@@ -180,6 +180,8 @@ pub(super) async fn apply<'a>(
     Box::pin(baselines.end((cluster, registry), plan, journal)).await;
     Box::pin(replica::apply::finish(cluster, &mut throttler, reassigned, journal)).await;
     claims.settle(cluster, Vec::new(), journal).await;
+    // A snapshot can take hours, so everything else is recorded before it.
+    Box::pin(connector::snapshot::step::apply((cluster, connection), journal)).await;
     if let Err(error) = recorded {
         journal.not_claimed.get_or_insert_with(|| error.to_string());
     }
@@ -293,6 +295,8 @@ impl<'a> Work<'a> {
                 Change::SetQuota(change) if change.destroys() => work.deletions.quotas.push((step, change)),
                 Change::SetQuota(change) => work.quotas.push((step, change)),
                 Change::SetConnector(change) => work.connectors.push((step, change)),
+                // The steps of connectors depend on them too, so both find them in the journal.
+                Change::SnapshotTables(_) => {}
                 Change::DeleteTopic(change) => work.deletions.topics.push((step, change)),
                 Change::DeleteSubject(change) if step.purges() => {
                     work.deletions.subjects.push((step, SubjectDeletion::Permanent(&change.subject)));

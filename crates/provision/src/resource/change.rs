@@ -19,6 +19,7 @@ use crate::model::run::Outcome;
 use crate::text::{Paint, arrow, attributes, line, sign};
 
 pub use super::connector::model::{ConnectorDefinition, ConnectorValue, SetConnector};
+pub use super::connector::snapshot::model::SnapshotTables;
 pub use super::quota::model::{LimitChange, SetQuota};
 pub use super::replica::model::{
     CancelReassignment, ElectLeaders, ElectedLeader, LiftThrottle, Reassign, ReassignedPartition, ReplicaChange,
@@ -65,6 +66,8 @@ pub enum Change {
     SetQuota(SetQuota),
     /// Creates, updates, restarts or deletes a Kafka Connect connector.
     SetConnector(SetConnector),
+    /// Copies tables of a source into their topics, and deletes the rows that only the topics have.
+    SnapshotTables(SnapshotTables),
     /// Enables or disables the deletion protection of a topic.
     ProtectTopic(ProtectTopic),
     /// Changes the owner of a resource.
@@ -114,6 +117,7 @@ pub(crate) enum Phase {
     UpdateOwnership,
     DeleteTopics,
     DeleteSubjects,
+    SnapshotTables,
 }
 
 impl Change {
@@ -158,6 +162,9 @@ impl Change {
         }
         if let (Self::CopyRecords(one), Self::CopyRecords(other)) = (self, other) {
             return (&one.topic, &one.from, &one.ends) == (&other.topic, &other.from, &other.ends);
+        }
+        if let (Self::SnapshotTables(one), Self::SnapshotTables(other)) = (self, other) {
+            return one.is_covered_by(other);
         }
         if let (Self::Replicas(one), Self::Replicas(other)) = (self, other) {
             return one.is_covered_by(other);
@@ -207,6 +214,7 @@ impl Change {
             }
             Self::SetConnector(change) if change.destroys() => Phase::DeleteConnectors,
             Self::SetConnector(_) => Phase::SetConnectors,
+            Self::SnapshotTables(_) => Phase::SnapshotTables,
             Self::ProtectTopic(_) | Self::HandOver(_) => Phase::UpdateOwnership,
             Self::DeleteTopic(_) => Phase::DeleteTopics,
             Self::DeleteSubject(_) | Self::DeleteVersion(_) => Phase::DeleteSubjects,
@@ -231,7 +239,8 @@ impl Change {
             Self::GrantRight(right) | Self::RevokeRight(right) => Claimed::Right(right.clone()),
             Self::SetUser(SetUser { user, .. }) => Claimed::User(user.clone()),
             Self::SetQuota(SetQuota { clients, .. }) => Claimed::Quota(clients.clone()),
-            Self::SetConnector(change) => Claimed::Connector(change.connector.clone()),
+            Self::SetConnector(SetConnector { connector, .. })
+            | Self::SnapshotTables(SnapshotTables { connector, .. }) => Claimed::Connector(connector.clone()),
             Self::HandOver(HandOver { claimed, .. }) => claimed.clone(),
         }
     }
@@ -247,6 +256,7 @@ impl Change {
             Self::DeleteTopic(change) => assessor.deletion(&change.topic),
             Self::SetUser(change) => Vec::from_iter(user::risk::lockout(change, assessor.observed)),
             Self::SetConnector(change) => connector::risk::risks(change),
+            Self::SnapshotTables(change) => Vec::from_iter(connector::snapshot::step::risk(change)),
             Self::SetMode(change) => Vec::from_iter(subject::risk::mode(change)),
             Self::CreateTopic(_)
             | Self::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_))
@@ -283,6 +293,7 @@ impl Change {
             Self::SetUser(change) => user::revert::reversal(change),
             Self::SetQuota(change) => quota::revert::reversal(change),
             Self::SetConnector(change) => connector::revert::reversal(change),
+            Self::SnapshotTables(_) => Reversal { by: None, lost: None },
             Self::HandOver(HandOver { claimed, before, after }) => {
                 let (claimed, before, after) = (claimed.clone(), after.clone(), before.clone());
                 Reversal::by(Self::HandOver(HandOver { claimed, before, after }))
@@ -319,6 +330,7 @@ impl Change {
             | Self::Replicas(_)
             | Self::AddPartitions(_)
             | Self::CopyRecords(_)
+            | Self::SnapshotTables(_)
             | Self::RegisterSchema(_) => RevertState::Pending(self),
         }
     }
@@ -326,7 +338,7 @@ impl Change {
     /// An outcome of this change as a run stores it.
     pub(crate) fn recorded(&self, outcome: &Outcome) -> Outcome {
         match self {
-            Self::SetConnector(_) => connector::redaction::recorded(outcome),
+            Self::SetConnector(_) | Self::SnapshotTables(_) => connector::redaction::recorded(outcome),
             _ => outcome.clone(),
         }
     }
@@ -350,6 +362,7 @@ impl Step {
             Change::SetUser(change) => user::render::write(text, self, change, paint),
             Change::SetQuota(change) => quota::render::write(text, self, change, paint),
             Change::SetConnector(change) => connector::render::write(text, self, change, paint),
+            Change::SnapshotTables(change) => connector::snapshot::step::write(text, change, paint),
             // These changes have no attributes, so the resource and the reason describe them.
             change @ (Change::GrantRight(_)
             | Change::RevokeRight(_)

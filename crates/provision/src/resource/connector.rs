@@ -4,6 +4,7 @@
 //! terms of the manifest while it is read, so that nothing after `observe` holds a secret. `validate` has a worker check
 //! the steps of a plan, and `sharing` finds shared groups and slots. `startup` waits for tasks, and `import` reads connectors
 //! for a new manifest. `storage` recognises the topics of the workers, and `diagnosis` is their check in `doctor`.
+//! `snapshot` keeps the topics of a source equal to its tables.
 
 pub(crate) mod model;
 mod settings;
@@ -21,6 +22,7 @@ pub(crate) mod risk;
 pub(crate) mod validate;
 pub(crate) mod apply;
 mod startup;
+pub(crate) mod snapshot;
 pub(super) mod revert;
 pub(super) mod render;
 mod import;

@@ -57,6 +57,14 @@ pub enum Event<'a> {
         /// The total number of records to copy.
         records: u64,
     },
+    /// A source is taking a snapshot.
+    #[non_exhaustive]
+    Snapshotting {
+        /// The [`id`](crate::plan::Step::id) of the step.
+        step: &'a str,
+        /// How far it has come.
+        status: &'a str,
+    },
     /// The quota `controller_mutation_rate` is used up. The run waits, and then continues.
     #[non_exhaustive]
     Throttled {

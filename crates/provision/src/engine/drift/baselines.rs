@@ -15,6 +15,7 @@ use crate::resource::Claimed;
 use crate::resource::acl::index::AclIndex;
 use crate::resource::acl::model::{NO_AUTHORIZER, ObservedAccess};
 use crate::resource::connector::active_topics::{self, ACTIVE_TOPICS};
+use crate::resource::connector::snapshot;
 use crate::resource::ownership::baseline::{Baseline, fingerprint};
 use crate::resource::subject::baseline::COMPATIBILITY;
 use crate::resource::subject::model::ObservedRegistry;
@@ -57,6 +58,9 @@ pub(super) async fn check(
     }
     for (name, difference) in active_topics::differences(connection, view.desired, view.observed).await? {
         checks.entry(Claimed::Connector(name)).or_default().differences.insert(ACTIVE_TOPICS.to_owned(), difference);
+    }
+    for (name, table, difference) in snapshot::state::drifted(connection, view.desired, &view.observed.connect).await? {
+        checks.entry(Claimed::Connector(name)).or_default().differences.insert(table, difference);
     }
     Ok(checks)
 }

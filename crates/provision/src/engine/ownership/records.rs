@@ -66,7 +66,7 @@ impl Ownership<'_> {
             Change::AddPartitions(_) | Change::Replicas(_) | Change::AlterConfig(_) => {
                 Some(self.with_id(&claimed, ours?))
             }
-            Change::DeleteVersion(_) | Change::CopyRecords(_) => return None,
+            Change::DeleteVersion(_) | Change::CopyRecords(_) | Change::SnapshotTables(_) => return None,
             change if change.destroys() => {
                 before?;
                 None

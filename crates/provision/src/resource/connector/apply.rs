@@ -10,13 +10,16 @@ use super::active_topics;
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing, path};
 use super::model::{ConnectorDefinition, SetConnector};
 use super::observe::NO_WORKERS;
+use super::snapshot::step as snapshots;
 use super::startup;
 use super::value::Values;
+use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::ItemResponse;
 use crate::client::connection::Connection;
 use crate::client::registry::transport::{Retry, Transport};
 use crate::client::registry::wire::Refusal;
 use crate::model::error::{Error, Reason};
+use crate::model::run::Outcome;
 use crate::resource::journal::Journal;
 use crate::resource::step::Step;
 
@@ -24,10 +27,19 @@ const PLAN_AGAIN: &str = "plan again and review the current differences";
 
 /// Executes steps. Deletions come first, because a successor may need what they free, such as a replication slot.
 pub(crate) async fn apply<'a>(
+    cluster: &Cluster,
     target: (&Connection, &str),
     steps: Vec<(&'a Step, &'a SetConnector)>,
     journal: &mut Journal<'a>,
 ) {
+    if journal.all_succeeded()
+        && let Err(failure) = Box::pin(snapshots::prepare((cluster, target.0), &steps, journal.steps)).await
+    {
+        for (step, _) in steps {
+            journal.finish(step, Outcome::Failed { why: failure.why.clone(), help: failure.help.clone() });
+        }
+        return;
+    }
     let (deletions, others) = steps.into_iter().partition(|(_, change)| change.destroys());
     for steps in [deletions, others] {
         execute(target, steps, journal).await;
@@ -52,6 +64,7 @@ async fn execute<'a>(
         Ok(None) => return journal.skip(all(), NO_WORKERS),
         Err(error) => return all().for_each(|step| journal.respond(step, rejected(&error))),
     };
+    let snapshots = snapshots::planned(journal.steps);
     let mut written = Vec::new();
     let mut batches = steps.chunks(MAX_REQUESTS);
     while let Some(batch) = batches.next() {
@@ -67,6 +80,10 @@ async fn execute<'a>(
         {
             is_unresponsive &= matches!(result, Err(Failure { is_unresponsive: true, .. }));
             match result {
+                // It cannot run until its snapshot has deleted its offsets.
+                Ok(()) if snapshots.iter().any(|(_, it)| it.resets_offsets && it.connector == change.connector) => {
+                    journal.finish(step, Outcome::Done { note: None });
+                }
                 Ok(()) => {
                     journal.mark_effective(step);
                     written.push((step, change));

@@ -144,6 +144,11 @@ impl ConnectClient {
         self.command(("POST", name, "/restart?includeTasks=true&onlyFailed=true"), "restart")
     }
 
+    /// Restarts the connector and all its tasks. They restart after the call has returned.
+    pub fn restart_all(&self, name: &str) -> Result<(), Error> {
+        self.command(("POST", name, "/restart?includeTasks=true"), "restart")
+    }
+
     /// The offsets of a connector. Needs Kafka 3.5.
     pub fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>, Error> {
         #[derive(Deserialize)]

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use topology::ir::ConnectorKind;
 
 use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
-use super::risk;
+use super::{risk, snapshot};
 use crate::model::problem::Problem;
 use crate::model::reply::Reply;
 use crate::resource::Claimed;
@@ -49,8 +49,11 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
             )),
         };
         match outcome {
-            Ok(Some(step)) => findings.steps.push(step),
-            Ok(None) => count += 1,
+            Ok(step) => {
+                let snapshot = comparison.snapshot(name, declared, findings);
+                count += usize::from(step.is_none() && snapshot.is_none());
+                findings.steps.extend(step.into_iter().chain(snapshot));
+            }
             Err(problem) => findings.problems.push(problem),
         }
     }
@@ -107,6 +110,40 @@ impl Comparison<'_> {
         }
     }
 
+    /// The snapshot that a source needs. If it cannot get one, the loss is added to the findings.
+    fn snapshot(&self, name: &str, declared: &DesiredConnector, findings: &mut Findings) -> Option<Step> {
+        let connect = &self.observed.connect;
+        let seen = connect.get(name);
+        let Some(topics) = &declared.capture else {
+            let (seen, records) = seen.zip(self.claims.log.available())?;
+            let missing = declared.writes.iter().filter(|topic| !self.observed.topics.contains_key(*topic));
+            for topic in missing.map(|it| Claimed::Topic(it.clone())).filter(|it| records.contains_key(it)) {
+                if let Some(step) = findings.steps.iter_mut().find(|step| step.change.resource() == topic) {
+                    step.risks.push(risk::recreated_topic(name, &seen.definition));
+                }
+            }
+            return None;
+        };
+        findings.problems.extend(snapshot::step::moved_keys(name, topics, &findings.steps));
+        let step = snapshot::step::plan(name, declared, connect)?;
+        let (why, help) = if self.not_owned(name).is_some() {
+            (
+                "This manifest does not own it, so `apply` takes no snapshot.",
+                format!("run `topology connectors snapshot {name}`"),
+            )
+        } else if seen.is_some_and(|seen| seen.is_suspended) && !connect.sources.get(name)?.is_left_suspended {
+            (
+                "It takes no snapshot while it is paused or stopped.",
+                format!("run `topology connectors resume {name}` and apply again"),
+            )
+        } else {
+            return Some(step);
+        };
+        let what = format!("connector `{name}`: some of its tables are not in sync");
+        findings.notices.push(Notice::Database { what, why: why.to_owned(), help });
+        None
+    }
+
     fn step(
         &self,
         name: &str,
@@ -135,7 +172,14 @@ impl Comparison<'_> {
         if let Some(problem) = self.unaccepted_reread(name, &losses.collect::<Vec<_>>()) {
             return Err(problem);
         }
-        let risks = successions.into_iter().map(|it| it.risk).chain(subscriptions.risk(name, removed)).collect();
+        let has_existed = self.observed.connect.sources.get(name).is_some_and(|it| it.has_existed);
+        let gaps = match &before {
+            _ if declared.capture.is_some() => Vec::new(),
+            Some(before) => risk::continued_source(name, before, after),
+            None => Vec::from_iter(has_existed.then(|| risk::recreated_source(name, after))),
+        };
+        let risks = successions.into_iter().map(|it| it.risk).chain(subscriptions.risk(name, removed));
+        let risks = risks.chain(gaps).collect();
         let before = if is_same { Some(after.clone()) } else { before };
         let (after, unchecked_keys) = (Some(after.clone()), declared.unchecked_keys.clone());
         let change = Change::SetConnector(SetConnector { connector: name.to_owned(), before, after, unchecked_keys });

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use topology::Topology;
-use topology::ir::{ConfigText, Connector, ConnectorKind};
+use topology::ir::{ConfigText, Connector, ConnectorKind, SourceModel};
 
 use super::sharing::Subscriptions;
+use super::snapshot::model::CaptureTopics;
+use super::snapshot::state::SourceState;
 use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
@@ -21,11 +23,17 @@ pub struct DesiredConnector {
     pub kind: ConnectorKind,
     /// Its complete configuration, with its variables not substituted.
     pub config: BTreeMap<String, ConfigText>,
+    /// The topics of a source with `tables`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) capture: Option<CaptureTopics>,
+    /// The topics of any source. They only add a risk, so they are not part of the digest.
+    #[serde(skip)]
+    pub(super) writes: Vec<String>,
     /// The keys that its class need not declare.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked_keys: Vec<String>,
-    /// Its declared topics, if only a worker can tell whether it uses others.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// Its declared topics, if only a worker can tell whether it uses others. They are not part of the digest.
+    #[serde(skip)]
     pub(super) topics: Option<BTreeSet<String>>,
 }
 
@@ -77,6 +85,9 @@ pub struct ObservedConnect {
     pub kafka_cluster_id: Option<String>,
     #[serde(default)]
     pub(super) subscriptions: Subscriptions,
+    /// The state of each source that has `tables` or does not exist.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) sources: BTreeMap<String, SourceState>,
 }
 
 /// An existing connector.
@@ -87,6 +98,9 @@ pub struct ObservedConnector {
     pub definition: ConnectorDefinition,
     /// What has failed and why, unless an operator has paused or stopped it.
     pub failure: Option<String>,
+    /// Whether an operator has paused or stopped it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_suspended: bool,
 }
 
 /// A connector to create, update, restart or delete.
@@ -110,7 +124,9 @@ impl DesiredConnector {
         let desired = |connector: &Connector| {
             let (config, unchecked_keys) = (topology.connector_config(connector), connector.unchecked_keys.clone());
             let topics = super::active_topics::expected(topology, connector);
-            (connector.name.to_string(), Self { kind: connector.kind, config, topics, unchecked_keys })
+            let capture = CaptureTopics::of(topology, connector);
+            let writes = connector.writes().map(|topic| topology[topic.value].name.to_string()).collect();
+            (connector.name.to_string(), Self { kind: connector.kind, config, capture, writes, topics, unchecked_keys })
         };
         topology.existing_connectors().map(desired).collect()
     }
@@ -134,6 +150,11 @@ impl ConnectorDefinition {
 
     pub(super) fn class(&self) -> &str {
         self.setting("connector.class").unwrap_or_default()
+    }
+
+    /// The tables that a Debezium source lists by name.
+    pub(super) fn tables(&self) -> Vec<String> {
+        SourceModel::new(self.class(), |key| self.setting(key)).tables
     }
 
     /// The shortest alias of its class.

@@ -8,6 +8,7 @@ use topology::ir::{ConfigText, ConnectorKind};
 use super::client::{ConnectClient, Info};
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
 use super::sharing::Numbering;
+use super::snapshot;
 use super::status::ConnectorStatus;
 use super::value::{Values, is_declared};
 use crate::client::cluster::Cluster;
@@ -51,6 +52,12 @@ pub(crate) async fn declared(
     });
     let wanted = declared.chain(removed).collect();
     observe(connection, wanted, (observed, claims)).await?;
+    if observed.connect.connectors.available().is_some() && claims.log.available().is_some() {
+        let is_new = |name: &str| observed.connect.get(name).is_none();
+        let sources = desired.connectors.iter().filter(|(_, it)| it.kind == ConnectorKind::Source);
+        let sources = sources.filter(|(name, it)| it.capture.is_some() || is_new(name)).collect();
+        observed.connect.sources = Box::pin(snapshot::state::read(connection, sources)).await?;
+    }
     find_busy_groups(connection, &mut observed.connect).await
 }
 
@@ -208,7 +215,8 @@ fn read(
             if let Some(Ok(target)) = &mut target {
                 target.keep_manifest_of(&definition);
             }
-            connectors.insert(name.clone(), ObservedConnector { definition, failure });
+            let is_suspended = statuses.get(&name).is_some_and(|(status, _)| status.is_suspended());
+            connectors.insert(name.clone(), ObservedConnector { definition, failure, is_suspended });
         }
         targets.extend(target.map(|target| (name, target)));
     }
@@ -217,6 +225,7 @@ fn read(
         targets,
         kafka_cluster_id,
         subscriptions: numbering.subscriptions,
+        sources: BTreeMap::new(),
     })
 }
 

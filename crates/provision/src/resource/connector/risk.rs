@@ -1,6 +1,6 @@
 //! Says what a connector will read again, and what stays behind, when it is deleted, replaced or reset.
 
-use topology::ir::{ConfigText, ConnectorKind, replication_slot};
+use topology::ir::{ConfigText, ConnectorKind, DatabaseKind, replication_slot};
 
 use super::model::{ConnectorDefinition, SetConnector};
 use crate::model::risk::Risk;
@@ -35,13 +35,26 @@ pub fn reset_risk(kind: ConnectorKind) -> &'static str {
     }
 }
 
+/// What a reset loses if the source captures changes, and does not list `tables`.
+pub const LOST_DELETIONS: &str = "It takes a new snapshot, so consumers get every row twice. Rows that are deleted between \
+                                  its last offset and that snapshot get no tombstone, and stay in its topics forever. \
+                                  Debezium's signal `execute-snapshot` copies a table without that loss.";
+
+/// Whether a source of this class reads the change log of a database.
+pub fn captures_changes(class: &str) -> bool {
+    class.starts_with("io.debezium.") || DatabaseKind::of_class(class).is_some()
+}
+
 pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
     let texts = match (&change.before, &change.after) {
         (Some(before), None) => {
             [Some(deleted(&change.connector, before)), slot(before)].into_iter().flatten().collect()
         }
         (Some(before), Some(after)) => match updated(before, after) {
-            losses if losses.is_empty() => Vec::from_iter(continued(&change.connector, before, after)),
+            // The comparison knows whether a snapshot follows.
+            losses if losses.is_empty() && !is_capture(after) => {
+                Vec::from_iter(continued(&change.connector, before, after))
+            }
             losses => losses,
         },
         (None, _) => Vec::new(),
@@ -94,7 +107,7 @@ fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefiniti
     let is_tuning = |key: &str| {
         // A sink reads a new topic from its start.
         let has_word = key.split('.').any(|word| TUNING_WORDS.contains(&word)) && !key.ends_with(".bootstrap.servers");
-        key == "topics" || ConfigText::is_secret_key(key) || has_word
+        key == "topics" || ConfigText::is_likely_secret_key(key) || has_word
     };
     let mut keys = after.config.keys().chain(before.config.keys());
     let key = keys.find(|key| before.config.get(*key) != after.config.get(*key) && !is_tuning(key))?.escape_debug();
@@ -103,9 +116,63 @@ fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefiniti
         ConnectorKind::Sink => "A new target lacks the earlier ones",
     };
     Some(format!(
-        "It continues from its offsets, so the change of `{key}` applies only to later records. {consequence}. To copy \
-         everything again, run `topology connectors reset {name}` afterwards."
+        "It continues from its offsets, so the change of `{key}` applies only to later records. {consequence}. {}",
+        copy_again(name, after)
     ))
+}
+
+/// The risks of an update to a source that captures changes, and does not list `tables`.
+pub(super) fn continued_source(name: &str, before: &ConnectorDefinition, after: &ConnectorDefinition) -> Vec<String> {
+    if !is_capture(after) {
+        return Vec::new();
+    }
+    let mut risks = Vec::from_iter(continued(name, before, after).filter(|_| updated(before, after).is_empty()));
+    let lists = ["table.include.list", "table.exclude.list", "schema.include.list", "schema.exclude.list"];
+    if lists.iter().any(|key| before.config.get(*key) != after.config.get(*key)) {
+        risks.extend(unpublished(after));
+    }
+    risks
+}
+
+/// The risk of a PostgreSQL source that does not add its tables to its publication.
+pub(super) fn unpublished(after: &ConnectorDefinition) -> Option<String> {
+    let is_filtered = after.setting("publication.autocreate.mode") == Some("filtered");
+    (after.setting("plugin.name") == Some("pgoutput") && !is_filtered).then(|| {
+        let publication = after.setting("publication.name").unwrap_or("dbz_publication");
+        format!(
+            "A table outside the publication gets no changes. Unless the publication is for all tables, first run `ALTER \
+             PUBLICATION {publication} ADD TABLE` with the name of each new table."
+        )
+    })
+}
+
+/// The risk of creating a source that was deleted.
+pub(super) fn recreated_source(name: &str, new: &ConnectorDefinition) -> String {
+    format!(
+        "A source of this name was deleted, and its offsets have stayed. It continues from them, so a new topic lacks \
+         what it has read before. {}",
+        copy_again(name, new)
+    )
+}
+
+/// The risk of creating a deleted topic of a source again.
+pub(super) fn recreated_topic(name: &str, source: &ConnectorDefinition) -> String {
+    format!(
+        "Connector `{name}` continues from its offsets, so the topic lacks what it has read before. {}",
+        copy_again(name, source)
+    )
+}
+
+fn copy_again(name: &str, definition: &ConnectorDefinition) -> String {
+    if !is_capture(definition) {
+        return format!("To copy everything again, run `topology connectors reset {name}` afterwards.");
+    }
+    let short = DatabaseKind::of_class(definition.class()).map(|_| "; for a source with `tables`, `apply` does that");
+    format!("To copy a table, send Debezium's signal `execute-snapshot` afterwards{}.", short.unwrap_or_default())
+}
+
+fn is_capture(definition: &ConnectorDefinition) -> bool {
+    definition.kind == ConnectorKind::Source && captures_changes(definition.class())
 }
 
 /// The risk of a new connector that has the class of a removed one.

@@ -19,6 +19,9 @@ const COMMON: &[(&str, &str)] = &[
 
 const POSTGRESQL: &[(&str, &str)] = &[
     ("plugin.name", "pgoutput"),
+    // After a restart, a task starts no snapshot until it has read a transaction, which idle tables never provide.
+    ("heartbeat.action.query", "SELECT pg_logical_emit_message(true, 'topology', 'heartbeat')"),
+    ("message.prefix.exclude.list", ".*"),
     ("publication.autocreate.mode", "filtered"),
     ("publish.via.partition.root", "true"),
     ("include.unknown.datatypes", "true"),

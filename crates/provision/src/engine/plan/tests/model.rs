@@ -89,7 +89,11 @@ fn apply_to(change: &Change, state: &mut Observed) {
             rights.remove(rights.iter().position(|known| known == right).expect("the ACL exists"));
         }
         Change::ConfigureSubject(_) | Change::SetMode(_) => panic!("the model declares no such setting"),
-        Change::SetUser(_) | Change::SetQuota(_) | Change::SetConnector(_) | Change::CopyRecords(_) => {
+        Change::SetUser(_)
+        | Change::SetQuota(_)
+        | Change::SetConnector(_)
+        | Change::CopyRecords(_)
+        | Change::SnapshotTables(_) => {
             panic!("the model declares no such resource")
         }
         Change::DeleteTopic(change) => assert!(state.topics.remove(&change.topic).is_some()),

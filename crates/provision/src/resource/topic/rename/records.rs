@@ -70,6 +70,8 @@ impl Cluster {
             let builder = self.kafka.consumer_without_group().metrics_push(false).enable_auto_commit(false);
             let builder =
                 builder.isolation_level(IsolationLevel::ReadCommitted).auto_offset_reset(AutoOffsetReset::Earliest);
+            // With a limit on records, the consumer discards the rest of a response and fetches it again.
+            let builder = builder.max_poll_records(-1).max_buffered_records(0);
             let first = [(TopicPartition::new(topic, partition), offsets.start)];
             let consumer = builder.fetch_max_wait(POLL_TIMEOUT).initial_offsets(first).build().await?;
             consumer.assign(topic, vec![partition]).await?;
@@ -187,7 +189,7 @@ impl Records {
         drop(self.consumer.close().await);
     }
 
-    async fn next_before(&mut self, offset: i64) -> Result<Option<ConsumerRecord>, Error> {
+    pub(crate) async fn next_before(&mut self, offset: i64) -> Result<Option<ConsumerRecord>, Error> {
         Ok(if self.peek().await? < offset.min(self.end) { self.fetched.pop_front() } else { None })
     }
 }

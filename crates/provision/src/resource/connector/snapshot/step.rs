@@ -1,0 +1,227 @@
+//! Plans, shows and applies the snapshot of the tables that are not in sync.
+
+use topology::ir::{ConfigText, ConnectorKind, DatabaseKind};
+
+use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig};
+use super::record::{self, STORE};
+use super::request::Snapshot;
+use crate::client::cluster::Cluster;
+use crate::client::connection::Connection;
+use crate::model::problem::Problem;
+use crate::model::risk::Risk;
+use crate::model::run::Outcome;
+use crate::resource::change::Change;
+use crate::resource::connector::diff::problem;
+use crate::resource::connector::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, SetConnector};
+use crate::resource::connector::risk;
+use crate::resource::journal::{Event, Journal};
+use crate::resource::step::Step;
+use crate::text::{Paint, attributes, line};
+
+/// Parts of the keys that decide where Debezium reads, or what it writes for a row.
+const ROW_KEYS: [&str; 21] = [
+    "boolean.",
+    "TimeZone",
+    "time.adjuster",
+    "fraction.digits",
+    "adjustment.mode",
+    "column",
+    "connector.class",
+    "converter",
+    "database.dbname",
+    "database.hostname",
+    "database.port",
+    "handling.mode",
+    "include.unknown",
+    "offsets.storage.topic",
+    "precision.mode",
+    "predicates",
+    "publication.name",
+    "skipped.operations",
+    "slot.name",
+    "snapshot.select",
+    "transforms",
+];
+
+const SLOT_KEYS: [&str; 4] = ["database.dbname", "database.hostname", "database.port", "slot.name"];
+
+/// What Debezium or the database says when it cannot continue from its offsets.
+const LOST_POSITION: [&str; 4] = [
+    "binlog files have been purged",
+    "Could not find first log file",
+    "no longer available on the server",
+    "history topic is missing",
+];
+
+/// The snapshot that a source needs once it has its declared definition.
+pub(crate) fn plan(name: &str, declared: &DesiredConnector, connect: &ObservedConnect) -> Option<Step> {
+    let topics = declared.capture.clone()?;
+    let definition = connect.target(name)?.clone();
+    let state = connect.sources.get(name)?;
+    let seen = connect.get(name);
+    let failure = seen.and_then(|seen| seen.failure.as_deref()).unwrap_or_default();
+    let is_lost = LOST_POSITION.iter().any(|words| failure.contains(words));
+    // This process may reach another database than the worker, so a missing slot alone resets no source.
+    let is_moved =
+        |seen: &ConnectorDefinition| SLOT_KEYS.iter().any(|key| seen.config.get(*key) != definition.config.get(*key));
+    let needs_slot = is_lost || failure.contains("slot") || seen.is_none_or(|seen| is_moved(&seen.definition));
+    let slot = (state.has_slot == Some(false) && needs_slot).then_some("the replication slot does not exist");
+    let lost =
+        state.lost_position.as_deref().or(slot).or(is_lost.then_some("the source cannot continue from its offsets"));
+    let reason = |table: &String| {
+        let broken = || why_broken(table, seen.map(|seen| &seen.definition), &definition);
+        Some((table.clone(), lost.map(str::to_owned).or_else(broken).or_else(|| state.stale.get(table).cloned())?))
+    };
+    let tables = topics.tables.keys().filter_map(reason).collect();
+    let change =
+        SnapshotTables { connector: name.to_owned(), tables, resets_offsets: lost.is_some(), topics, definition };
+    let id = format!("connector/{name}/snapshot");
+    let risks = Vec::from_iter(risk::unpublished(&change.definition).filter(|_| state.has_slot.is_none()));
+    (!change.tables.is_empty())
+        .then(|| Step { risks, ..Step::new(id, "tables are not in sync", Change::SnapshotTables(change)) })
+}
+
+/// The problems of steps that add partitions to the topics of tables, which no snapshot repairs.
+pub(crate) fn moved_keys(name: &str, topics: &CaptureTopics, steps: &[Step]) -> Vec<Problem> {
+    let refused = |step: &Step| {
+        let Change::AddPartitions(change) = &step.change else { return None };
+        let (table, topic) = topics.tables.iter().find(|(_, topic)| *topic == change.topic.as_str())?;
+        Some(problem(
+            name,
+            format!("topic `{topic}` of table `{table}` cannot get more partitions"),
+            "Keys would move, and their old rows would stay in the old partitions after a deletion.",
+            "keep its `partitions`, or recreate it: remove the table, apply with `--delete`, and add the table again",
+        ))
+    };
+    steps.iter().filter_map(refused).collect()
+}
+
+/// Why a change of a source breaks the stream of a table.
+fn why_broken(table: &str, before: Option<&ConnectorDefinition>, after: &ConnectorDefinition) -> Option<String> {
+    let Some(before) = before else { return Some("the source is new".to_owned()) };
+    let differs = |key: &str| before.config.get(key) != after.config.get(key);
+    let lacks = |it: &ConnectorDefinition| !it.tables().iter().any(|name| name == table);
+    if differs("table.include.list") && (lacks(before) || lacks(after)) {
+        return Some("it is added to the source".to_owned());
+    }
+    let mut keys = after.config.keys().chain(before.config.keys());
+    // The derived predicate only lists the tables.
+    let affects_rows = |key: &str| {
+        !key.starts_with("predicates.topologyTables.")
+            && !ConfigText::is_secret_key(key)
+            && ROW_KEYS.iter().any(|part| key.contains(part))
+    };
+    let key = keys.find(|key| differs(key) && affects_rows(key))?;
+    Some(format!("`{}` changes", key.escape_debug()))
+}
+
+pub(crate) fn write(text: &mut String, change: &SnapshotTables, paint: Paint) {
+    line(text, 0, format!("{} snapshot by connector {}", paint.change("~"), change.connector));
+    attributes(text, change.tables.iter().map(|(table, why)| (table.as_str(), why.clone())));
+}
+
+pub(crate) fn risk(change: &SnapshotTables) -> Option<Risk> {
+    let text = if change.resets_offsets {
+        "Its offsets are deleted. Consumers get every row again, and a tombstone for each deleted row, but not the \
+         changes in between."
+    } else if change.tables.len() < change.topics.tables.len() {
+        "The changes of its other tables wait until the snapshot ends."
+    } else {
+        return None;
+    };
+    Some(Risk::disruption(text.to_owned()))
+}
+
+/// The snapshots among the steps of a plan.
+pub(crate) fn planned(steps: &[Step]) -> Vec<(&Step, &SnapshotTables)> {
+    let snapshots = steps.iter().filter_map(|step| match &step.change {
+        Change::SnapshotTables(change) => Some((step, change)),
+        _ => None,
+    });
+    snapshots.collect()
+}
+
+/// Updates the records before connectors change, so that an interrupted run leaves no table in sync by mistake.
+pub(crate) async fn prepare(
+    target: (&Cluster, &Connection),
+    changes: &[(&Step, &SetConnector)],
+    steps: &[Step],
+) -> Result<(), SnapshotFailure> {
+    let is_relevant = |change: &&SetConnector| {
+        let is_source = change.before.as_ref().is_some_and(|it| it.kind == ConnectorKind::Source);
+        change.after.as_ref().map_or(is_source, |it| DatabaseKind::of_class(it.class()).is_some() && !change.restarts())
+    };
+    let changes: Vec<&SetConnector> = changes.iter().map(|(_, change)| *change).filter(is_relevant).collect();
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let snapshots = planned(steps);
+    let mut records = record::read_all(target.0).await?;
+    let mut entries = Vec::new();
+    for change in changes {
+        let name = &change.connector;
+        let snapshot = snapshots.iter().map(|(_, it)| *it).find(|it| it.connector == *name);
+        if !records.contains_key(name) && snapshot.is_none() && !change.destroys() {
+            continue;
+        }
+        let mut record = records.remove(name).unwrap_or_default();
+        record.completed.retain(|table, _| {
+            change.after.as_ref().is_some_and(|after| why_broken(table, change.before.as_ref(), after).is_none())
+        });
+        record.request = match snapshot.filter(|it| change.adds() && !it.resets_offsets) {
+            Some(snapshot) => Box::pin(snapshot.open(target, &|_| {})?.expected_at_start()).await?,
+            None => None,
+        };
+        entries.push(record.entry(name));
+    }
+    if !entries.is_empty() {
+        Box::pin(target.0.append(entries, STORE)).await?;
+    }
+    Ok(())
+}
+
+/// Takes the snapshots of a plan. A source whose own step is done gets its snapshot even if another step has failed.
+pub(crate) async fn apply(target: (&Cluster, &Connection), journal: &mut Journal<'_>) {
+    let is_ready = journal.all_succeeded();
+    for (step, change) in planned(journal.steps) {
+        let resource = step.change.resource();
+        if !is_ready && !journal.steps.iter().any(|it| journal.is_done(it) && it.change.resource() == resource) {
+            journal.skip([step], "an earlier step failed, and the snapshot may depend on it");
+            continue;
+        }
+        journal.start([step]).await;
+        let progress = |status: &str| journal.emit(Event::Snapshotting { step: &step.id, status });
+        let outcome = match Box::pin(change.take(target, &progress)).await {
+            Ok(note) => Outcome::Done { note: Some(note) },
+            Err(SnapshotFailure { why, help }) => Outcome::Failed { why, help },
+        };
+        journal.finish(step, outcome);
+    }
+}
+
+impl SnapshotTables {
+    fn open<'a>(
+        &'a self,
+        target: (&'a Cluster, &'a Connection),
+        progress: &'a (dyn Fn(&str) + Sync),
+    ) -> Result<Snapshot<'a>, SnapshotFailure> {
+        let config: SourceConfig =
+            self.definition.config.iter().filter_map(|(key, it)| Some((key.clone(), it.written.clone()?))).collect();
+        Snapshot::new(target, (&self.connector, &self.topics, config), self.tables.keys().cloned().collect(), progress)
+    }
+
+    async fn take(
+        &self,
+        target: (&Cluster, &Connection),
+        progress: &(dyn Fn(&str) + Sync),
+    ) -> Result<String, SnapshotFailure> {
+        let mut snapshot = self.open(target, progress)?;
+        if self.resets_offsets {
+            Box::pin(snapshot.reset()).await?;
+        } else {
+            Box::pin(snapshot.resume()).await?;
+        }
+        let tables = Box::pin(snapshot.complete()).await?;
+        Ok(tables.iter().map(|(table, result)| format!("{table}: {result}")).collect::<Vec<_>>().join("; "))
+    }
+}
