@@ -7,11 +7,17 @@ use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::Offset;
 
 use super::changelog_ids::ChangelogIds;
-use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, flow_record, store_record};
+use super::format::{
+    FlowSummary, InputOffset, LogIdentity, OffsetCheckpoint, STORE_KEY, StoreSummary, flow_record, store_record,
+};
 use super::recovery::Recovery;
 use super::recreated_sources::RecreatedSource;
+use super::scan::Scan;
 use super::task::loss;
 use crate::client::producer::{Broadcast, BroadcastContent};
+
+/// How many offsets at the end of a changelog partition are searched for its checkpoint first.
+const TAIL_LENGTH: i64 = 10_000;
 
 /// The current topic ids and log start offsets of a processor's changelogs.
 #[derive(Debug)]
@@ -63,10 +69,9 @@ impl<'r> Rewrite<'r> {
 
     /// The changelog partitions whose topic id or log start offset is not that of their checkpoint.
     pub(crate) fn moved_logs(&self) -> KafkaResult<Vec<MovedLog>> {
-        let scan = self.recovery.read(|_| true)?;
-        let summary = |tp| scan.get(tp, STORE_KEY).and_then(|checkpoint| checkpoint.store);
-        let moved = self.logs.iter().filter(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some());
-        Ok(moved.map(|(tp, _)| (*tp, summary(*tp).and_then(|summary| summary.keys))).collect())
+        let summaries = self.store_checkpoints()?.into_iter().map(|checkpoint| checkpoint?.store);
+        let moved = self.logs.iter().zip(summaries).filter(|((tp, log), summary)| loss(*summary, *log, tp.1).is_some());
+        Ok(moved.map(|((tp, _), summary)| (*tp, summary.and_then(|summary| summary.keys))).collect())
     }
 
     /// The checkpoint records for state that reflects its inputs up to `offsets`, and no deleted topic of a `recreated`
@@ -108,9 +113,8 @@ impl<'r> Rewrite<'r> {
 
     /// Checkpoint records that retain the input offsets of the existing checkpoints, if there are any.
     pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
-        let scan = self.recovery.read(|_| true)?;
-        let stores = self.logs.iter().map(|(tp, log)| {
-            let inputs = scan.get(*tp, STORE_KEY).map(|checkpoint| checkpoint.inputs);
+        let stores = self.logs.iter().zip(self.store_checkpoints()?).map(|((tp, log), checkpoint)| {
+            let inputs = checkpoint.map(|checkpoint| checkpoint.inputs);
             self.store_record(*tp, *log, &inputs.unwrap_or_default())
         });
         Ok(stores.filter_map(CheckpointRecord::of).collect())
@@ -124,6 +128,22 @@ impl<'r> Rewrite<'r> {
             metadata.retired.add(&offset.metadata, layout.pending.outputs.iter().map(String::as_str));
         }
         Ok(metadata.encode())
+    }
+
+    /// The last checkpoint of each of the `logs`. Partitions are read in full only if it is not near their end.
+    fn store_checkpoints(&self) -> KafkaResult<Vec<Option<OffsetCheckpoint>>> {
+        let Recovery { probe, config, shutdown, .. } = self.recovery;
+        let partitions: Vec<_> = self.logs.iter().map(|(tp, _)| *tp).collect();
+        let ends = probe.offsets(&partitions, Offset::End)?;
+        let long = self.logs.iter().zip(&ends).filter(|((_, log), end)| **end - TAIL_LENGTH > log.start);
+        let starts: Vec<_> = long.map(|((tp, _), end)| (*tp, end - TAIL_LENGTH)).collect();
+        let mut tails = Scan::starting_at(starts.iter().copied().collect());
+        tails.read(partitions.iter().copied().zip(ends).collect(), config, shutdown)?;
+        let checkpoints = |scan: &Scan| partitions.iter().map(|tp| scan.get(*tp, STORE_KEY)).collect();
+        if starts.iter().all(|(tp, _)| tails.get(*tp, STORE_KEY).is_some()) {
+            return Ok(checkpoints(&tails));
+        }
+        Ok(checkpoints(&*self.recovery.read(|_| true)?))
     }
 
     fn store_record(&self, tp: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {
