@@ -233,6 +233,7 @@ impl Job<'_> {
                     | Notice::EncodingChanges { .. }
                     | Notice::AbandonedTopicNotChecked { .. }
                     | Notice::UsersNotCompared { .. }
+                    | Notice::ConnectorKeysUnknown { .. }
             )
         };
         // On a local cluster, `up` drains such a topic.

@@ -99,12 +99,8 @@ pub(super) async fn observe_servers_of_run(
 }
 
 /// Has the servers other than the brokers validate steps. They may remove a step that has a problem.
-pub(super) async fn validate(
-    connection: &Connection,
-    cluster_id: &str,
-    steps: &mut Vec<Step>,
-) -> Result<Vec<Problem>, Error> {
-    connector::validate::validate(connection, cluster_id, steps).await
+pub(super) async fn validate(connection: &Connection, plan: &mut Plan) -> Result<Vec<Problem>, Error> {
+    connector::validate::validate(connection, &plan.cluster_id, &mut plan.steps, &mut plan.notices).await
 }
 
 async fn observe_clients(cluster: &Cluster, observed: &mut Observed) -> Result<(), Error> {

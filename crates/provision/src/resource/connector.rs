@@ -9,6 +9,7 @@
 pub(crate) mod model;
 mod settings;
 pub(crate) mod catalog;
+mod defaults;
 mod value;
 mod written;
 mod sharing;
@@ -19,6 +20,7 @@ mod plugins;
 pub(crate) mod observe;
 pub(crate) mod diff;
 pub(crate) mod risk;
+mod unknown_keys;
 pub(crate) mod validate;
 pub(crate) mod apply;
 mod startup;

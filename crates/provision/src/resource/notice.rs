@@ -313,6 +313,14 @@ pub enum Notice {
         /// The reason.
         why: String,
     },
+    /// A connector gets keys that its class does not declare, but may read.
+    #[non_exhaustive]
+    ConnectorKeysUnknown {
+        /// The connector.
+        connector: String,
+        /// A line for each key.
+        keys: Vec<String>,
+    },
     /// Resources of a kind that the summary of a plan does not count are unchanged.
     Unchanged {
         /// The plural of the kind, capitalised.

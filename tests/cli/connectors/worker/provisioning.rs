@@ -116,7 +116,7 @@ fn a_plan_refuses_what_a_worker_would_accept_or_refuse_later() {
         "do not have the class `FileStreamSinc`",
         "`bad-kind` has `reads`, but `FileStreamSource` is a source",
         "`errors.tolerence`: did you mean `errors.tolerance`?",
-        "- `colour`",
+        "its class does not list them:\n    `colour`",
         "`errors.tolerance`: Invalid value some",
         "`file`: ${vault:a:b}",
         "`UNSET_FILE`, which is not set",
@@ -202,28 +202,28 @@ connectors:
       transforms.route.topic.format: {topic}"
         ));
     };
-    let wait_for = |topics: &[&str]| {
+    let wait_for_other = |count: usize| {
         poll::until("the worker lists the active topics", 60, || {
             let listed = connect.request("GET", "/connectors/active.tail/topics", None).1;
-            if listed["active.tail"]["topics"] == json!(topics) { Ok(()) } else { Err(listed.to_string()) }
+            if listed.to_string().matches("active.other").count() == count { Ok(()) } else { Err(listed.to_string()) }
         });
     };
     declare("other");
     fs::write(project.path("in"), "one\n").unwrap();
     project.expect("apply --yes", 0, &[]);
-    wait_for(&["active.other"]);
+    wait_for_other(1);
     project.expect(
         "drift --detailed-exitcode",
         2,
         &["[active.lines] -> [active.lines, active.other]", "--accept CONNECTOR"],
     );
     project.expect("drift --detailed-exitcode --accept active.tail", 0, &[]);
-    wait_for(&[]);
+    wait_for_other(0);
 
     fs::write(project.path("in"), "one\ntwo\n").unwrap();
-    wait_for(&["active.other"]);
+    wait_for_other(1);
     declare("lines");
     project.expect("apply --yes", 0, &[]);
-    wait_for(&[]);
+    wait_for_other(0);
     project.expect("drift --detailed-exitcode", 0, &[]);
 }

@@ -29,7 +29,8 @@ use crate::resource::topic::model::{AddPartitions, AlterConfig};
 /// If the plan has such changes and the cluster cannot be reached.
 pub async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
     let count = plan.steps.len();
-    plan.problems.extend(order::validate(connection, &plan.cluster_id, &mut plan.steps).await?);
+    let problems = order::validate(connection, plan).await?;
+    plan.problems.extend(problems);
     if plan.steps.len() < count {
         plan.claims.retain(|claim| plan.steps.iter().any(|step| step.id == claim.step));
     }

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::active_topics;
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing, path};
+use super::defaults::{self, Setting};
 use super::model::{ConnectorDefinition, SetConnector};
 use super::observe::NO_WORKERS;
 use super::snapshot::step as snapshots;
@@ -124,6 +125,7 @@ impl Write {
             return Err(refused(format!("the step is for the Connect cluster at {other}")));
         }
         let raw = self.change.after.as_ref().map(|after| self.values.raw_config(after)).transpose().map_err(refused)?;
+        let mut added = self.change.after.as_ref().map(defaults::of).unwrap_or_default();
         let mut retries = self.client.retries();
         loop {
             let current = self.client.info(&name).map_err(|error| self.failure(&error))?.map(|info| info.config);
@@ -141,7 +143,12 @@ impl Write {
                     return Err(refused("another client has changed or deleted it since the plan".to_owned()));
                 }
             }
-            let Err(refusal) = self.send(raw.as_ref()) else { break };
+            let Err(refusal) = self.send(raw.clone(), &added) else { break };
+            let unwanted = added.iter().position(|setting| defaults::is_named_in(&refusal.message, *setting));
+            if let Some(index) = unwanted.filter(|_| refusal.status == 400) {
+                added.remove(index);
+                continue;
+            }
             let is_lost = matches!(refusal.status, 0 | 502 | 504);
             self.may_be_written |= (is_lost && refusal.reason != Reason::Refused) || refusal.status >= 500;
             let is_transient = is_rebalancing(&refusal) || is_lost || refusal.is_absent();
@@ -154,7 +161,10 @@ impl Write {
     }
 
     /// Sends the change once. A creation uses `POST`, which never replaces a connector.
-    fn send(&self, raw: Option<&RawConfig>) -> Result<(), Refusal> {
+    fn send(&self, mut raw: Option<RawConfig>, added: &[Setting]) -> Result<(), Refusal> {
+        if let Some(raw) = &mut raw {
+            raw.extend(added.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())));
+        }
         let name = &self.change.connector;
         let (method, path, body) = match raw {
             None => ("DELETE", path(name, ""), None),
@@ -163,7 +173,7 @@ impl Write {
             }
             Some(raw) => ("PUT", path(name, "/config"), Some(json!(raw))),
         };
-        self.client.transport.text(method, &path, body.as_ref(), Retry::Never).map(drop)
+        self.client.transport_for(body.as_ref()).text(method, &path, body.as_ref(), Retry::Never).map(drop)
     }
 
     fn failure(&self, error: &Error) -> Failure {

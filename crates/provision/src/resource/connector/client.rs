@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::settings::Lookup;
 use super::status::{ConnectorOffset, ConnectorStatus};
 use super::written::WrittenConfigs;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Timeouts};
 use crate::client::poll::Polling;
 use crate::client::registry::encode;
 use crate::client::registry::transport::{Retry, Transport, joined};
@@ -32,6 +32,8 @@ pub(super) type RawConfig = BTreeMap<String, String>;
 #[derive(Clone)]
 pub struct ConnectClient {
     pub(super) transport: Transport,
+    /// Waits as long as a worker lets a class validate: 90 s with the default timeouts.
+    pub(super) validating: Transport,
     /// Whether the manifest declares the URL.
     is_declared: bool,
     has_password: bool,
@@ -69,16 +71,30 @@ impl ConnectClient {
     pub fn of(connection: &Connection) -> Result<Option<Self>, Error> {
         let Some(settings) = connection.connect_settings() else { return Ok(None) };
         let (endpoint, credentials) = settings.resolve()?;
-        let mut transport =
-            Transport::new(&endpoint, connection.timeouts, credentials.or_ca_file(connection.ca_file()))?;
-        transport.content_type = "application/json";
+        let credentials = credentials.or_ca_file(connection.ca_file());
+        let with_timeout = |call| {
+            let mut transport =
+                Transport::new(&endpoint, Timeouts { call, ..connection.timeouts }, credentials.clone())?;
+            transport.content_type = "application/json";
+            Ok::<_, Error>(transport)
+        };
+        let transport = with_timeout(connection.timeouts.call)?;
+        let validating = with_timeout(connection.timeouts.call * 9 / 2)?;
         let value = |name: &String| Some(((settings.lookup)(name)?, format!("${{{name}}}")));
         let mut variables: Vec<(String, String)> = settings.variables.iter().filter_map(value).collect();
         variables.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
         let (is_declared, lookup) = (settings.is_declared(), connection.connector_variables(settings));
         let has_password = endpoint.credentials.is_some();
         let written = connection.extension::<WrittenConfigs>().cloned().unwrap_or_default();
-        Ok(Some(Self { transport, is_declared, has_password, lookup, variables: variables.into(), written }))
+        Ok(Some(Self {
+            transport,
+            validating,
+            is_declared,
+            has_password,
+            lookup,
+            variables: variables.into(),
+            written,
+        }))
     }
 
     /// The base URL, without a login.
@@ -166,6 +182,12 @@ impl ConnectClient {
         self.command(("DELETE", name, "/offsets"), "reset the offsets of")
     }
 
+    /// Sets the offsets of a stopped connector in these partitions; `null` deletes one. Needs Kafka 3.6.
+    pub fn set_offsets(&self, name: &str, offsets: &[ConnectorOffset]) -> Result<(), Error> {
+        let response = self.text("PATCH", &path(name, "/offsets"), Some(&json!({ "offsets": offsets })));
+        response.map(drop).map_err(|refusal| self.error_about(name, "set the offsets of", refusal))
+    }
+
     /// The definition of every connector. Statuses are not requested with it, because a worker then omits the connectors
     /// that have none.
     pub(super) fn infos(&self) -> Result<BTreeMap<String, Info>, Error> {
@@ -212,11 +234,16 @@ impl ConnectClient {
     fn text(&self, method: &str, path: &str, body: Option<&Value>) -> Result<String, Refusal> {
         let mut polling = self.retries();
         loop {
-            match self.transport.text(method, path, body, Retry::Idempotent) {
+            match self.transport_for(body).text(method, path, body, Retry::Idempotent) {
                 Err(refusal) if is_rebalancing(&refusal) && polling.wait_blocking() => {}
                 response => return response,
             }
         }
+    }
+
+    /// The class validates the body of every request, and may connect to its database for that.
+    pub(super) fn transport_for(&self, body: Option<&Value>) -> &Transport {
+        if body.is_some() { &self.validating } else { &self.transport }
     }
 
     /// Runs requests on a thread that may block.

@@ -18,6 +18,7 @@ impl ConnectClient {
             let keys = passwords.entry(class).or_insert_with_key(|class| self.password_keys(class).unwrap_or_default());
             connector.passwords.clone_from(keys);
             (connector.kind, connector.config) = (info.direction(), info.config);
+            connector.config.retain(|key, _| !key.starts_with("__"));
             if connector.kind != Some(ConnectorKind::Sink) {
                 connector.topics = self.active_topics(&name).unwrap_or_default();
             }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::defaults;
 use super::model::{ConnectorValue, SetConnector};
 use super::written::MARKER;
 use crate::resource::step::Step;
@@ -20,6 +21,9 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
             let changed = |key: &str| difference(key, before.config.get(key), after.config.get(key));
             attributes(text, keys.into_iter().filter_map(|key| Some((key.as_str(), changed(key)?))));
         }
+    }
+    for (key, value) in change.after.iter().filter(|_| !change.restarts()).flat_map(defaults::of) {
+        line(text, 4, format!("by default, {key} is {value}"));
     }
 }
 

@@ -4,7 +4,7 @@
 //! it has done anything. So a status counts only once it has stayed the same for [`SETTLING_POLLS`].
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::client::{ConnectClient, Info};
 use super::model::SetConnector;
@@ -17,6 +17,8 @@ use crate::resource::step::Step;
 
 /// Three seconds. Polls are counted, because one that waits for a rebalance has not seen the new tasks meanwhile.
 const SETTLING_POLLS: u32 = 12;
+/// Fifteen seconds. A connector may have nothing to do, but its tasks may also take a while to appear.
+const NO_TASKS_POLLS: u32 = 60;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What a status says of a change.
@@ -24,7 +26,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 enum Progress {
     /// It has not taken effect yet, for this reason.
     Pending(String),
+    /// The connector or a task waits for a worker.
+    Unassigned,
     Running,
+    /// The connector runs, and has created no tasks.
+    NoTasks,
     /// An operator has paused or stopped the connector.
     Suspended(ConnectorState),
     Failed(String),
@@ -45,6 +51,8 @@ struct Waiting<'a> {
 type Statuses = BTreeMap<String, (ConnectorStatus, Info)>;
 
 /// Finishes each step. Those that remain fail once none has finished for three times the timeout of a request.
+///
+/// Unassigned ones get six times as long, because the workers wait five minutes for one of them to return.
 pub(super) async fn wait<'a>(
     client: &ConnectClient,
     written: Vec<(&'a Step, &'a SetConnector)>,
@@ -57,6 +65,8 @@ pub(super) async fn wait<'a>(
     let mut waiting: Vec<Waiting<'a>> = written.into_iter().map(begin).collect();
     let timeout = client.transport.timeout * 3;
     let mut polling = Polling::every(POLL_INTERVAL).timeout(timeout);
+    let reassignment = Polling::every(POLL_INTERVAL).timeout(timeout * 5);
+    let start = Instant::now();
     while let Some(first) = waiting.first() {
         let name = first.change.connector.clone();
         // Unlike a list of statuses, a single connector is returned only after a rebalance has finished.
@@ -67,7 +77,8 @@ pub(super) async fn wait<'a>(
         let count = waiting.len();
         waiting
             .retain(|connector| connector.outcome().map(|outcome| journal.finish(connector.step, outcome)).is_none());
-        if waiting.len() < count {
+        let is_unassigned = waiting.iter().any(|connector| connector.progress == Progress::Unassigned);
+        if waiting.len() < count || (is_unassigned && !reassignment.is_expired()) {
             polling = polling.timeout(timeout);
         }
         if !waiting.is_empty() && !polling.wait().await {
@@ -77,9 +88,10 @@ pub(super) async fn wait<'a>(
     for Waiting { step, progress, .. } in waiting {
         let state = match progress {
             Progress::Pending(why) | Progress::Failed(why) => why,
+            Progress::Unassigned => "no worker runs all of its tasks".to_owned(),
             _ => "its status keeps changing".to_owned(),
         };
-        let why = format!("the change was made, but after {} s {state}", timeout.as_secs());
+        let why = format!("the change was made, but after {} s {state}", start.elapsed().as_secs());
         journal.finish(
             step,
             Outcome::Failed { why, help: "see `topology connectors status` and the log of the worker".to_owned() },
@@ -115,7 +127,8 @@ impl Waiting<'_> {
             Some((status, Info { tasks, .. })) => match status.failure() {
                 Some(failure) => Progress::Failed(failure),
                 None if status.is_running() && status.tasks.len() >= tasks.len() => Progress::Running,
-                None if tasks.is_empty() => pending("it has no tasks"),
+                None if status.is_unassigned() => Progress::Unassigned,
+                None if tasks.is_empty() && status.runs_without_tasks() => Progress::NoTasks,
                 None => pending("not all of its tasks are running"),
             },
         }
@@ -123,7 +136,12 @@ impl Waiting<'_> {
 
     fn outcome(&self) -> Option<Outcome> {
         match &self.progress {
-            Progress::Pending(_) => None,
+            Progress::Pending(_) | Progress::Unassigned => None,
+            Progress::NoTasks => (self.polls >= NO_TASKS_POLLS).then(|| Outcome::Done {
+                note: Some(
+                    "it has no tasks, so it copies nothing yet; check that its `config` selects any data".to_owned(),
+                ),
+            }),
             Progress::Suspended(state) => Some(Outcome::Done { note: Some(format!("the connector stays {state}")) }),
             _ if self.polls < SETTLING_POLLS => None,
             Progress::Running | Progress::Gone => Some(Outcome::Done { note: None }),

@@ -79,6 +79,16 @@ impl ConnectorStatus {
         !self.tasks.is_empty() && self.instances().all(|instance| instance.state == ConnectorState::Running)
     }
 
+    /// Whether the connector is running and has no tasks, as when its configuration selects no data.
+    pub fn runs_without_tasks(&self) -> bool {
+        self.tasks.is_empty() && self.connector.state == ConnectorState::Running
+    }
+
+    /// Whether the connector or a task has no worker.
+    pub fn is_unassigned(&self) -> bool {
+        self.instances().any(|instance| instance.state == ConnectorState::Unassigned)
+    }
+
     /// Whether an operator has paused or stopped the connector.
     pub fn is_suspended(&self) -> bool {
         matches!(self.connector.state, ConnectorState::Paused | ConnectorState::Stopped)

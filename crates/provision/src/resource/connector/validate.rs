@@ -6,42 +6,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::suggest::nearest;
-use topology::ir::{ConfigPart, ConfigText, Connector, ConnectorKind};
+use topology::ir::{ConfigPart, ConfigText, ConnectorKind};
 
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing};
 use super::diff::problem;
 use super::model::{ConnectorDefinition, SetConnector};
 use super::plugins::{Class, Validation};
+use super::unknown_keys::UnknownKeys;
 use super::value::Values;
 use crate::client::connection::Connection;
 use crate::client::registry::transport::Transport;
-use crate::model::error::Error;
+use crate::model::error::{Error, Reason};
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
+use crate::resource::notice::Notice;
 use crate::resource::step::Step;
-
-/// The prefixes under which common classes pass on any key. Such a key is refused only if it resembles a declared one.
-const FREE_PREFIXES: [&str; 13] = [
-    "key.converter.",
-    "value.converter.",
-    "header.converter.",
-    "topic.creation.",
-    "database.",
-    "driver.",
-    "hibernate.",
-    "column.",
-    "schema.history.internal.",
-    "snapshot.select.statement.overrides.",
-    "signal.consumer.",
-    "source.",
-    "target.",
-];
 
 /// The problems of the steps. A step that would reveal a password is removed, because its problem blocks the plan anyway.
 pub(crate) async fn validate(
     connection: &Connection,
     cluster_id: &str,
     steps: &mut Vec<Step>,
+    notices: &mut Vec<Notice>,
 ) -> Result<Vec<Problem>, Error> {
     let changes = steps.iter().filter_map(|step| match &step.change {
         Change::SetConnector(change) if !change.restarts() => Some((change, change.after.as_ref()?)),
@@ -74,7 +60,8 @@ pub(crate) async fn validate(
     }
     let mut revealing = BTreeSet::new();
     for verdict in Transport::concurrently(MAX_REQUESTS, requests).await {
-        let Verdict { problems: found, reveals } = verdict?;
+        let Verdict { problems: found, notice, reveals } = verdict?;
+        notices.extend(notice);
         problems.extend(found);
         revealing.extend(reveals);
     }
@@ -119,8 +106,10 @@ struct Check {
     raw: RawConfig,
 }
 
+#[derive(Default)]
 struct Verdict {
     problems: Vec<Problem>,
+    notice: Option<Notice>,
     /// The name of the connector, if its configuration has a literal password.
     reveals: Option<String>,
 }
@@ -138,7 +127,17 @@ impl Check {
             // A class may throw an exception instead of reporting an error.
             Err(refusal) if matches!(refusal.status, 400 | 500) && !is_rebalancing(&refusal) => {
                 let message = self.client.redact(&refusal.reason.to_string(), &self.raw);
-                return Ok(Verdict { problems: Vec::from_iter(refused(vec![message])), reveals: None });
+                return Ok(Verdict { problems: Vec::from_iter(refused(vec![message])), ..Verdict::default() });
+            }
+            Err(refusal) if refusal.reason == Reason::Timeout || refusal.message.contains("Request timed out") => {
+                return Err(Error::Server {
+                    server: "Kafka Connect",
+                    url: self.client.url().to_owned(),
+                    action: format!("validate connector `{name}` in {} s", self.client.validating.timeout.as_secs()),
+                    reason: Reason::Timeout,
+                    help: "a class connects to its database while it validates; check the address in its `config`, and \
+                           that the workers can reach it",
+                });
             }
             Err(refusal) => {
                 return Err(self.client.error_about(name, "validate", self.client.redacted(refusal, &self.raw)));
@@ -146,6 +145,9 @@ impl Check {
         };
         let passwords = self.literal_passwords(&validation);
         let reveals = (!passwords.is_empty()).then(|| name.clone());
+        let UnknownKeys { misspelt, others } = UnknownKeys::of(&self.change, &self.after, &validation);
+        let notice =
+            (!others.is_empty()).then(|| Notice::ConnectorKeysUnknown { connector: name.clone(), keys: others });
         let problems = [
             self.problem(
                 format!("the manifest contains a password of connector `{name}` in plain text"),
@@ -154,8 +156,8 @@ impl Check {
             ),
             self.problem(
                 format!("connector `{name}` has configuration that its class does not declare"),
-                ("A worker ignores these keys without a message:", "correct them; if the class does read one, add it to the connector's `unchecked_keys`"),
-                self.unknown_keys(&validation),
+                ("These keys look misspelt, and a worker would not report that:", "correct them; if the class does read one, add it to the connector's `unchecked_keys`"),
+                misspelt,
             ),
             self.problem(
                 format!("the workers do not resolve a reference of connector `{name}`"),
@@ -164,7 +166,7 @@ impl Check {
             ),
             refused(self.errors(&validation)),
         ];
-        Ok(Verdict { problems: problems.into_iter().flatten().collect(), reveals })
+        Ok(Verdict { problems: problems.into_iter().flatten().collect(), notice, reveals })
     }
 
     /// `None` if there are no details.
@@ -184,42 +186,6 @@ impl Check {
         let keys = validation.configs.iter().filter_map(|entry| entry.definition.as_ref());
         let literal = keys.filter(|key| key.is_password() && self.text(&key.name).is_some_and(ConfigText::is_literal));
         literal.map(|key| format!("`{}`", key.name)).collect()
-    }
-
-    /// The keys that the step adds and that nothing would read. A key that the connector already has does not block it.
-    fn unknown_keys(&self, validation: &Validation) -> Vec<String> {
-        let known = validation.configs.iter().filter_map(|entry| Some(entry.definition.as_ref()?.name.as_str()));
-        let known: BTreeSet<&str> = known.collect();
-        let is_exempt = |key: &str| {
-            let matches =
-                |pattern: &String| pattern.strip_suffix('*').map_or(pattern == key, |start| key.starts_with(start));
-            key == Connector::MANIFEST_KEY
-                || self.change.unchecked_keys.iter().any(matches)
-                || self.change.before.as_ref().is_some_and(|it| it.config.contains_key(key))
-        };
-        let unknown = self.after.config.keys().filter(|key| !known.contains(key.as_str()) && !is_exempt(key));
-        let described = unknown.filter_map(|key| {
-            let unset = known.iter().copied().filter(|other| !self.after.config.contains_key(*other));
-            match nearest(key, unset) {
-                Some(other) => Some(format!("`{key}`: did you mean `{other}`?")),
-                None => (!self.may_be_undeclared(key)).then(|| format!("`{key}`")),
-            }
-        });
-        described.collect()
-    }
-
-    /// Whether a key may be read without being declared. Kafka's own transformations and predicates declare all their keys,
-    /// but Debezium's do not.
-    fn may_be_undeclared(&self, key: &str) -> bool {
-        let is_of_a_plugin = |list: &str| {
-            let aliases = self.after.setting(list).unwrap_or_default().split(',');
-            aliases.map(|alias| format!("{list}.{}.", alias.trim())).any(|prefix| {
-                let class = self.after.setting(&format!("{prefix}type"));
-                key.starts_with(&prefix) && class.is_some_and(|class| !class.starts_with("org.apache.kafka."))
-            })
-        };
-        FREE_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
-            || ["transforms", "predicates"].into_iter().any(is_of_a_plugin)
     }
 
     /// The keys whose value still has a reference after the worker has resolved them. A worker hides that for a password.

@@ -10,6 +10,7 @@ use sha2::Sha256;
 use topology::ir::{ConfigText, Connector};
 
 use super::client::{ConnectClient, RawConfig};
+use super::defaults::is_added;
 use super::model::{ConnectorDefinition, ConnectorValue};
 use super::settings::Lookup;
 use super::written::{MARKER, WrittenConfigs};
@@ -110,9 +111,19 @@ impl Values {
         }
     }
 
+    /// A worker's configuration without the added entries, except for those that one of the definitions has too.
+    fn comparable(&mut self, raw: &RawConfig, definitions: &[&ConnectorDefinition]) -> RawConfig {
+        let mut config = normalized(raw);
+        config.retain(|key, raw| {
+            let mut values = definitions.iter().filter_map(|definition| definition.config.get(key));
+            !is_added(key, raw) || values.any(|value| self.is(value, raw))
+        });
+        config
+    }
+
     /// Whether a worker's configuration is that of a definition, as far as it shows.
     pub(super) fn matches(&mut self, definition: &ConnectorDefinition, raw: &RawConfig) -> bool {
-        let raw = normalized(raw);
+        let raw = self.comparable(raw, &[definition]);
         raw.keys().eq(definition.config.keys())
             && raw.values().zip(definition.config.values()).all(|(raw, value)| is_masked(raw) || self.is(value, raw))
     }
@@ -127,6 +138,7 @@ impl Values {
         (known, applied): (&[&ConnectorDefinition], Option<&ConnectorDefinition>),
         mut is_password: impl FnMut(&str) -> bool,
     ) -> BTreeMap<String, ConnectorValue> {
+        let config = self.comparable(raw, known);
         let value = |(key, raw): (String, String)| {
             let candidates = || known.iter().filter_map(|definition| definition.config.get(&key));
             let masked = || applied?.config.get(&key).filter(|_| is_masked(&raw));
@@ -141,7 +153,7 @@ impl Values {
             });
             (key, value)
         };
-        normalized(raw).into_iter().map(value).collect()
+        config.into_iter().map(value).collect()
     }
 }
 
@@ -150,7 +162,7 @@ fn marked(hash: String) -> ConnectorValue {
 }
 
 impl ConnectorValue {
-    /// Its text as the value of `key`, without a secret that 0.2.0 has recorded.
+    /// How it is shown for `key`, without a secret that 0.2.0 has recorded.
     pub(super) fn shown(&self, key: &str) -> String {
         let is_secret = self.written.as_ref().is_some_and(|text| text.reveals_secret(key));
         if is_secret { MARKER.to_owned() } else { self.to_string() }

@@ -100,6 +100,10 @@ impl Display for Notice {
         Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
         Notice::NotCompared { resources, why } => format!("{resources} are not compared: {why}"),
         Notice::Unchanged { resources, count } => format!("{resources} that are as declared: {count}"),
+        Notice::ConnectorKeysUnknown { connector, keys } => format!(
+            "Keys of connector `{connector}` that are not validated, because its class does not list them:\n    {}",
+            listed(keys)
+        ),
         Notice::SurplusRights { rights } => {
             format!("ACLs that the manifest does not need; `--delete` deletes them:\n    {}", listed(rights))
         }
