@@ -182,7 +182,7 @@ pub(crate) enum Command {
     Topic(TopicArgs),
     /// Show, reset, skip, export or import consumer group offsets
     Offsets(OffsetsArgs),
-    /// Inspect, pause, resume, restart or reset Kafka Connect connectors
+    /// Inspect, pause, stop, restart or reset Kafka Connect connectors
     Connectors(ConnectorsArgs),
     /// Reprocess records, or rebuild the state of a processor (backfill)
     Replay(ReplayArgs),

@@ -1,7 +1,8 @@
 //! Prints the reports of `operate` that several commands, or a command and the console, have in common.
 
 use operate::connectors::{
-    ConnectorChangeReport, ConnectorOffset, ConnectorOperation, ConnectorState, ConnectorSummary,
+    ConnectorChangeReport, ConnectorHealth, ConnectorOffset, ConnectorOperation, ConnectorState, ConnectorSummary,
+    OperationVariant,
 };
 use operate::dlq::DlqReplay;
 use operate::offsets::OffsetChange;
@@ -11,6 +12,7 @@ use provision::lag::Quantity;
 use serde::Serialize;
 
 use crate::args::{Format, OffsetChangeArgs};
+use crate::humanize::duration;
 use crate::plural::counted;
 use crate::table::Table;
 use crate::terminal::Terminal;
@@ -64,8 +66,10 @@ pub(crate) fn dlq_replay(DlqReplay { name, dry_run, replayed, skipped }: &DlqRep
 pub(crate) fn connector_table<'a>(
     connectors: impl Iterator<Item = (&'a ConnectorSummary, Option<Quantity>)>,
 ) -> String {
-    let (mut table, mut failures) =
-        (Table::new(&["CONNECTOR", "KIND", "STATUS", "RUNNING TASKS", "LAG", "DETAIL"]), String::new());
+    let (mut table, mut failures) = (
+        Table::new(&["CONNECTOR", "KIND", "STATUS", "RUNNING TASKS", "LAG", "OFFSETS MOVED", "DETAIL"]),
+        String::new(),
+    );
     for (summary, lag) in connectors {
         table.row(vec![
             summary.name.clone(),
@@ -73,9 +77,10 @@ pub(crate) fn connector_table<'a>(
             summary.status.as_str().to_owned(),
             format!("{} / {}", summary.count(ConnectorState::Running), summary.tasks.len()),
             lag.map_or_else(|| "-".to_owned(), |lag| lag.to_string()),
+            summary.offset_age_millis().map_or_else(|| "-".to_owned(), |age| format!("{} ago", duration(age))),
             if summary.is_declared { "" } else { "not in the manifest" }.to_owned(),
         ]);
-        let failure = summary.failure.iter().filter(|_| summary.is_declared);
+        let failure = summary.failure.as_deref().or(summary.hint()).filter(|_| summary.is_declared);
         failures.extend(failure.map(|failure| format!("{}: {failure}\n", summary.name)));
     }
     harmless(&if failures.is_empty() { table.to_string() } else { format!("{table}\n{failures}") })
@@ -93,20 +98,31 @@ pub(crate) fn connector_offsets(offsets: &[ConnectorOffset]) -> String {
 /// What an operation on a connector has done, or would do.
 pub(crate) fn connector_change(report: &ConnectorChangeReport) -> String {
     let (name, status) = (&report.connector, report.status.as_str());
-    let [planned, done] = match report.operation {
-        ConnectorOperation::Pause => ["pause", "paused"],
-        ConnectorOperation::Resume => ["resume", "resumed"],
-        ConnectorOperation::Restart => ["restart the failed tasks of", "restarted the failed tasks of"],
-        ConnectorOperation::Reset => ["reset the offsets of"; 2],
+    let [verb, planned, done] = match (report.operation, &report.variant) {
+        (_, Some(OperationVariant::Stop)) => ["stop", "stop", "stopped"],
+        (_, Some(OperationVariant::RestartAll)) => ["restart", "restart", "restarted"],
+        (_, Some(OperationVariant::SetOffsets(_))) => ["set", "set the offsets of", "set the offsets of"],
+        (ConnectorOperation::Pause, _) => ["pause", "pause", "paused"],
+        (ConnectorOperation::Resume, _) => ["resume", "resume", "resumed"],
+        (ConnectorOperation::Restart, _) => ["restart", "restart the failed tasks of", "restarted the failed tasks of"],
+        (ConnectorOperation::Reset, _) => ["reset", "reset the offsets of", "reset the offsets of"],
     };
+    let can_restart = report.operation == ConnectorOperation::Restart && report.status != ConnectorHealth::Stopped;
+    let hint = if can_restart { "; `--all` also restarts what has not failed" } else { "" };
     let mut text = match (report.changed, report.dry_run) {
-        (false, _) => format!("nothing to {}: the status of {name} is {status}\n", report.operation.as_str()),
+        (false, _) => format!("nothing to {verb}: the status of {name} is {status}{hint}\n"),
         (true, true) => format!("would {planned} {name}\n"),
         (true, false) => format!("{done} {name}; its status is {status}\n"),
     };
     text.extend(report.risk.map(|risk| format!("{risk}\n")));
     if !report.offsets.is_empty() {
-        text += &format!("\nThe offsets before the reset:\n{}", connector_offsets(&report.offsets));
+        text += &format!("\nThe offsets before the change:\n{}", connector_offsets(&report.offsets));
+    }
+    if let Some(OperationVariant::SetOffsets(new)) = &report.variant {
+        text += &format!("\nThe new offsets:\n{}", connector_offsets(new));
+        if new.iter().any(|new| report.offsets.iter().all(|old| old.partition != new.partition)) {
+            text += "\nwarning: a partition had no offset before; a source ignores a partition that it does not have\n";
+        }
     }
     text
 }

@@ -82,7 +82,8 @@ const CONNECTING: &str = "plan --format json; plan --format markdown; apply --ye
 const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; migrate log; query log; \
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a; processors adopt log --to latest";
 const CONNECTORS: &str = "connectors status; connectors schemas; connectors offsets copy; connectors pause copy; connectors resume copy; \
-    connectors restart copy; connectors snapshot copy; connectors reset copy --yes";
+    connectors restart copy; connectors snapshot copy; connectors stop copy; connectors set-offsets copy --yes; \
+    connectors reset copy --yes";
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; package; cost; \
     graph --format html; export grafana monitoring; export dockerfile; explain cluster::written-password; manifest-schema; \
     schema diff order.avsc order.avsc; schema fmt order.avsc --check; schema canonical order.avsc; schema fingerprint order.avsc; \

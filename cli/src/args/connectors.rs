@@ -1,5 +1,7 @@
 //! Arguments of `connectors`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 
 use super::{Endpoints, Format};
@@ -12,20 +14,24 @@ pub(crate) struct ConnectorsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConnectorsCommand {
-    /// Show the status of connectors and their tasks, and the lag of sinks
+    /// Show the status of connectors and their tasks, the lag of sinks, and the progress of sources
     Status(ConnectorsStatusArgs),
     /// Write the JSON Schemas of the tables that sources list, from their databases
     Schemas(ConnectorsSchemasArgs),
     /// Pause a connector and its tasks
     Pause(ConnectorChangeArgs),
+    /// Stop a connector and remove its tasks, which closes their connections
+    Stop(ConnectorChangeArgs),
     /// Resume a paused or stopped connector, and wait until its tasks run
     Resume(ConnectorChangeArgs),
     /// Restart the failed tasks of a connector, and wait until they run
-    Restart(ConnectorChangeArgs),
+    Restart(ConnectorsRestartArgs),
     /// Show the committed offsets of a connector
     Offsets(ConnectorArgs),
     /// Copy the tables of a source again, and delete the rows that only their topics have
     Snapshot(ConnectorsSnapshotArgs),
+    /// Set the offsets of a source from a JSON file
+    SetOffsets(ConnectorsSetOffsetsArgs),
     /// Delete the offsets of a connector, so that it reads everything again
     Reset(ConnectorsResetArgs),
 }
@@ -84,6 +90,27 @@ pub(crate) struct ConnectorChangeArgs {
     pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) connector: ConnectorArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsRestartArgs {
+    /// Also restart the connector and the tasks that are running, so that they read their secrets again.
+    #[arg(long)]
+    pub(crate) all: bool,
+    #[command(flatten)]
+    pub(crate) change: ConnectorChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConnectorsSetOffsetsArgs {
+    /// Do not prompt for confirmation.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) change: ConnectorChangeArgs,
+    /// The new offsets, as `connectors offsets --format json` prints them. Default: stdin.
+    #[arg(value_name = "FILE")]
+    pub(crate) file: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]

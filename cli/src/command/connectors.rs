@@ -1,10 +1,10 @@
-//! `connectors`: shows the status and the offsets of connectors, and pauses, resumes, restarts or resets them.
+//! `connectors`: shows the status and the offsets of connectors, and pauses, stops, resumes, restarts or resets them.
 
 mod schemas;
 mod snapshot;
 
 use operate::connectors::{
-    self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary,
+    self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary, OperationVariant,
 };
 use operate::context::ClusterContext;
 use operate::internal::databases;
@@ -18,6 +18,7 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::project::read_input;
 use crate::reports::{self, connector_change, connector_offsets, connector_table};
 use crate::session::Session;
 use crate::table::Table;
@@ -31,32 +32,67 @@ pub(crate) fn run(command: ConnectorsCommand, scope: &Scope) -> Result<ExitStatu
             reports::print(&report, offsets_text, args.format, scope.terminal);
         }
         ConnectorsCommand::Snapshot(args) => snapshot::run(&args, scope)?,
-        ConnectorsCommand::Pause(args) => change(ConnectorOperation::Pause, &args, scope, |_, _| Ok(true))?,
-        ConnectorsCommand::Resume(args) => change(ConnectorOperation::Resume, &args, scope, |_, _| Ok(true))?,
-        ConnectorsCommand::Restart(args) => change(ConnectorOperation::Restart, &args, scope, |_, _| Ok(true))?,
-        ConnectorsCommand::Reset(args) => change(ConnectorOperation::Reset, &args.change, scope, |session, change| {
-            session.permit_deletion(scope.terminal)?;
-            if args.yes {
-                return Ok(true);
-            }
-            let plan = change.plan()?;
-            scope.terminal.report(&connector_change(&plan));
-            let question = format!("Reset the offsets of `{}`?", plan.connector);
-            scope.terminal.confirm(&question, "pass `--yes` to reset them without a prompt")
-        })?,
+        ConnectorsCommand::Pause(args) => change(Request::Plain(ConnectorOperation::Pause), &args, scope, None)?,
+        ConnectorsCommand::Stop(args) => change(Request::Variant(OperationVariant::Stop), &args, scope, None)?,
+        ConnectorsCommand::Resume(args) => change(Request::Plain(ConnectorOperation::Resume), &args, scope, None)?,
+        ConnectorsCommand::Restart(args) if args.all => {
+            change(Request::Variant(OperationVariant::RestartAll), &args.change, scope, None)?;
+        }
+        ConnectorsCommand::Restart(args) => {
+            change(Request::Plain(ConnectorOperation::Restart), &args.change, scope, None)?;
+        }
+        ConnectorsCommand::SetOffsets(args) => {
+            let (source, json) = read_input(args.file.as_deref())?;
+            let request = Request::Variant(OperationVariant::set_offsets(&source, &json)?);
+            change(request, &args.change, scope, Some(Prompt { verb: "Set", is_answered: args.yes }))?;
+        }
+        ConnectorsCommand::Reset(args) => {
+            let prompt = Prompt { verb: "Reset", is_answered: args.yes };
+            change(Request::Plain(ConnectorOperation::Reset), &args.change, scope, Some(prompt))?;
+        }
     }
     Ok(ExitStatus::Clean)
 }
 
+enum Request {
+    Plain(ConnectorOperation),
+    Variant(OperationVariant),
+}
+
+/// The confirmation of a change of offsets.
+#[derive(Clone, Copy)]
+struct Prompt {
+    verb: &'static str,
+    is_answered: bool,
+}
+
+impl Prompt {
+    fn confirm(self, session: &Session, change: &ConnectorChange<'_>, scope: &Scope) -> Result<bool, Failure> {
+        session.permit_deletion(scope.terminal)?;
+        if self.is_answered {
+            return Ok(true);
+        }
+        let plan = change.plan()?;
+        scope.terminal.report(&connector_change(&plan));
+        let question = format!("{} the offsets of `{}`?", self.verb, plan.connector);
+        scope.terminal.confirm(&question, "pass `--yes` to change them without a prompt")
+    }
+}
+
 fn change(
-    operation: ConnectorOperation,
+    request: Request,
     ConnectorChangeArgs { dry_run, connector }: &ConnectorChangeArgs,
     scope: &Scope,
-    confirm: impl FnOnce(&Session, &ConnectorChange<'_>) -> Result<bool, Failure>,
+    prompt: Option<Prompt>,
 ) -> Result<(), Failure> {
     let (session, terminal) = (Session::open(scope, &connector.endpoints)?, scope.terminal);
-    let change = ConnectorChange::new(&session.context, &connector.name, operation)?;
-    if !dry_run && !confirm(&session, &change)? {
+    let change = match request {
+        Request::Plain(operation) => ConnectorChange::new(&session.context, &connector.name, operation)?,
+        Request::Variant(variant) => ConnectorChange::of_variant(&session.context, &connector.name, variant)?,
+    };
+    if let Some(prompt) = prompt.filter(|_| !dry_run)
+        && !prompt.confirm(&session, &change, scope)?
+    {
         terminal.info("nothing was changed");
         return Ok(());
     }

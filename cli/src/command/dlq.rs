@@ -5,11 +5,12 @@ use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
 use operate::internal::content::Content;
 use records::Place;
 use serde_json::json;
+use topology::Topology;
 
 use crate::args::{DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
-use crate::failure::Failure;
+use crate::failure::{Failure, FailureKind};
 use crate::plural::counted;
 use crate::render::record::{Formats, harmless, inline};
 use crate::reports;
@@ -28,14 +29,19 @@ pub(crate) fn run(command: DlqCommand, scope: &Scope) -> Result<ExitStatus, Fail
 
 fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
+    let connectors = context.topology().into_iter().flat_map(Topology::existing_connectors);
+    let sinks: Vec<_> = connectors.filter(|sink| args.service.is_none() && sink.dead_letters.is_some()).collect();
     let queues = match &args.service {
         Some(name) => vec![DeadLetterQueue::open(&context, name)?],
-        None => DeadLetterQueue::open_all(&context)?,
+        None => match DeadLetterQueue::open_all(&context) {
+            Err(failure) if failure.kind() == FailureKind::Usage && !sinks.is_empty() => Vec::new(),
+            queues => queues?,
+        },
     };
     let mut table = Table::new(&["SERVICE", "RECORD", "FAILED AT", "KIND", "ATTEMPTS", "REPLAYED", "ERROR"]);
     let (mut count, mut pending) = (0, 0);
     let selection = on_cluster(&context, &args.selection);
-    for queue in &queues {
+    let mut add = |queue: &DeadLetterQueue<'_>| {
         queue.list(filter(&selection), |letter| {
             count += 1;
             pending += usize::from(!letter.replayed);
@@ -43,7 +49,17 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
                 Format::Json => scope.terminal.result(&format!("{}\n", json!(letter))),
                 Format::Human => table.row(row(queue.owner.name(), &letter)),
             }
-        })?;
+        })
+    };
+    queues.iter().try_for_each(&mut add)?;
+    for sink in sinks {
+        match DeadLetterQueue::open(&context, sink.name.as_str()).and_then(|queue| add(&queue)) {
+            // A principal that may read the queues of services need not have access to those of sinks.
+            Err(failure) if !failure.is_interrupt() && !queues.is_empty() => {
+                scope.terminal.report(&format!("warning: not listed: `{}`: {}", sink.name, failure.problem()));
+            }
+            listed => listed?,
+        }
     }
     if args.format == Format::Human {
         let text = format!("{table}{}, {pending} not replayed\n", counted(count, "dead letter"));
@@ -108,7 +124,7 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn warn_of_unrecognized(queue: &DeadLetterQueue<'_>, consequence: &str, scope: &Scope) {
     if queue.unrecognized() > 0 {
-        let (records, topic) = (counted(queue.unrecognized(), "record"), queue.owner.dead_letter_topic());
+        let (records, topic) = (counted(queue.unrecognized(), "record"), &queue.topic);
         scope.terminal.report(&format!(
             "warning: {consequence}: {records} without the headers of a dead letter; \
              `topology topic tail {topic} --until-end` shows all records"

@@ -116,10 +116,10 @@ fn observe_connectors(project: &Project, environment: &str) -> Option<Connectors
         (topology.with_environment(Some(environment)), topology.environment(Some(environment))?);
     selected.existing_connectors().next()?;
     let summaries = connect::connection(project, environment, connect::Overrides::default()).and_then(|connection| {
-        connectors::summaries(
-            &connectors::client(&connection.with_timeouts(provision::status::LAG_TIMEOUTS))?,
-            &selected,
-        )
+        let connection = connection.with_timeouts(provision::status::LAG_TIMEOUTS);
+        let mut summaries = connectors::summaries(&connectors::client(&connection)?, &selected)?;
+        connectors::add_progress(&connection, &selected, &mut summaries)?;
+        Ok(summaries)
     });
     Some(summaries.map_err(|failure| failure.problem()))
 }

@@ -60,8 +60,13 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "Connector {{ $labels.connector }} or one of its tasks has failed; run `topology connectors status` for the cause" }
+      - alert: ConnectorStalled
+        expr: topology_connector_status{status="stalled"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "The offsets of connector {{ $labels.connector }} stand still although it should send heartbeats; see the log of the worker" }
       - alert: ConnectorNotRunning
-        expr: sum without (status) (topology_connector_status{status!~"running|failed"}) > 0
+        expr: sum without (status) (topology_connector_status{status!~"running|failed|stalled"}) > 0
         for: 15m
         labels: { severity: warning }
         annotations: { summary: "Connector {{ $labels.connector }} is paused, stopped, pending or missing" }

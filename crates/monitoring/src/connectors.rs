@@ -1,5 +1,7 @@
 //! The status of Kafka Connect connectors, and the operations on them.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use provision::connect::{ConnectorState, ConnectorStatus, InstanceStatus};
 use serde::Serialize;
 
@@ -17,6 +19,8 @@ pub struct ConnectorSummary {
     pub status: ConnectorHealth,
     /// The first failure with its cause, on one line. For a missing connector, that another one has its name.
     pub failure: Option<String>,
+    /// When a declared source last committed offsets, in milliseconds since 1970, if that is known.
+    pub offsets_moved_at: Option<u64>,
     /// The consumer group of a declared sink.
     pub group: Option<String>,
     /// The connector itself; `None` if it is missing.
@@ -38,6 +42,8 @@ pub enum ConnectorHealth {
     Stopped,
     /// It has no tasks yet, or some are unassigned, restarting or changing their state.
     Pending,
+    /// It is running and should send heartbeats, but its offsets stand still.
+    Stalled,
     /// The workers report no status for it, or have another connector of its name.
     Missing,
     /// It or one of its tasks has failed.
@@ -66,6 +72,7 @@ impl ConnectorSummary {
             is_declared: false,
             status: ConnectorHealth::of(status.as_ref()),
             failure: status.as_ref().and_then(ConnectorStatus::failure),
+            offsets_moved_at: None,
             group: None,
             connector: status.as_ref().map(|status| status.connector.clone()),
             tasks: status.map(|status| status.tasks).unwrap_or_default(),
@@ -75,6 +82,31 @@ impl ConnectorSummary {
     /// The connector, followed by its tasks.
     pub fn instances(&self) -> impl Iterator<Item = &InstanceStatus> {
         self.connector.iter().chain(&self.tasks)
+    }
+
+    /// How many milliseconds ago its offsets last moved, in whole seconds.
+    pub fn offset_age_millis(&self) -> Option<u64> {
+        let moved = UNIX_EPOCH.checked_add(Duration::from_millis(self.offsets_moved_at?))?;
+        Some(moved.elapsed().unwrap_or_default().as_secs() * 1000)
+    }
+
+    /// Why a connector that has not failed copies nothing, and what to do.
+    pub fn hint(&self) -> Option<&'static str> {
+        let has = |state| self.instances().any(|instance| instance.state == state);
+        match self.status {
+            ConnectorHealth::Stalled => Some(
+                "its offsets stand still, although it should send heartbeats; check that its database is up, and that \
+                 no snapshot waits for a lock there; otherwise find the cause in the log of the worker, and \
+                 restart it with `topology connectors restart --all`",
+            ),
+            ConnectorHealth::Pending if has(ConnectorState::Unassigned) => {
+                Some("it waits for a worker; by default, the tasks of a lost worker are reassigned after 5 minutes")
+            }
+            ConnectorHealth::Pending if self.tasks.is_empty() && has(ConnectorState::Running) => {
+                Some("it has no tasks; check that its `config` selects any data, and the log of the worker")
+            }
+            _ => None,
+        }
     }
 
     /// The number of tasks in a state.
@@ -108,6 +140,7 @@ impl ConnectorHealth {
             Self::Paused => "paused",
             Self::Stopped => "stopped",
             Self::Pending => "pending",
+            Self::Stalled => "stalled",
             Self::Missing => "missing",
             Self::Failed => "failed",
         }

@@ -1,11 +1,14 @@
 //! Shows and operates the connectors of Kafka Connect. Creating and changing them is the job of `apply`.
 //!
 //! * `control`: a connector that the manifest owns, and waiting for its state.
-//! * `change`: pausing, resuming, restarting and resetting it.
+//! * `change`: pausing, stopping, resuming and restarting it, and changing its offsets.
+//! * `progress`: when the offsets of a source last moved; `tails`: the newest records of topics.
 //! * `snapshot`: copying the tables of a source again.
 
 mod control;
 mod change;
+mod tails;
+mod progress;
 pub(crate) mod snapshot;
 
 use provision::Connection;
@@ -22,8 +25,10 @@ use crate::failure::Failure;
 pub use monitoring::connectors::{ConnectorHealth, ConnectorOperation, ConnectorSummary};
 pub use provision::connect::{ConnectorOffset, ConnectorState};
 
-pub use self::change::{ConnectorChange, ConnectorChangeReport};
+pub use self::change::{ConnectorChange, ConnectorChangeReport, OperationVariant};
 pub(crate) use self::control::OwnedConnector;
+pub(crate) use self::progress::SourceProgress;
+pub use self::progress::add_progress;
 
 const NAME_TAKEN: &str = "the workers have another connector of this name; rename yours, or run `topology adopt` \
                           and `topology apply` if it is yours";
@@ -52,6 +57,7 @@ pub fn list(context: &ClusterContext, name: Option<&str>) -> Result<ConnectorLis
     let topology = manifest(context)?;
     let mut connectors = summaries(&client(&context.connection)?, topology)?;
     connectors.retain(|summary| named.is_none_or(|named| named.name.as_str() == summary.name));
+    add_progress(&context.connection, topology, &mut connectors)?;
     Ok(ConnectorListing { format_version: FORMAT_VERSION, connectors })
 }
 

@@ -1,6 +1,7 @@
-//! Reads, replays and purges the dead-letter queue of a service.
+//! Reads, replays and purges the dead-letter queue of a service or a sink connector.
 
 mod replay;
+mod sink;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,13 +9,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use records::decode::{Decoder, Schemas};
 use records::dlq::{self, delete_before};
 use records::dlq_headers::DeadLetterHeaders;
+use records::headers::Header;
 use records::partitions::PartitionId;
 use records::read::Range;
 use records::{Partitions, Place, Reader, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
-use topology::Topology;
-use topology::ir::Service;
+use topology::ir::{Connector, Service};
 
 use crate::context::{ClusterContext, Decoded, Owner};
 use crate::failure::Failure;
@@ -22,7 +23,6 @@ use crate::interrupt;
 
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
-const SINK_HELP: &str = "read the topic that a sink connector names under `dead_letters` with `topology topic tail`";
 const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
 const OWN_HANDLING_HELP: &str = "without `language`, a service with `command` or `external` handles failed records in \
                                  its own code; if it writes them to a topic, read that with `topology topic tail`";
@@ -33,6 +33,9 @@ pub struct DeadLetterQueue<'c> {
     context: &'c ClusterContext,
     /// The group and its service.
     pub owner: Owner,
+    /// The name of the topic.
+    pub topic: String,
+    sink: Option<&'c Connector>,
     queue: dlq::DeadLetterQueue,
     /// For a stateful processor, the only topics whose dead letters can be replayed.
     stateless_inputs: Option<BTreeSet<String>>,
@@ -76,12 +79,11 @@ pub struct DeadLetter {
 }
 
 impl<'c> DeadLetterQueue<'c> {
-    /// Opens the queue of a service or consumer group.
+    /// Opens the queue of a service, a sink connector or a consumer group.
     pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
         let owner = context.owner(name)?;
-        if context.sink_of(&owner).is_some() {
-            return Err(Failure::usage(format!("`{name}` is a sink connector, whose dead letters `dlq` cannot read"))
-                .help(SINK_HELP));
+        if let Some((topology, sink)) = context.topology().zip(context.sink_of(&owner)) {
+            return Self::find(context, owner)?.ok_or_else(|| sink::no_queue(topology, sink));
         }
         let topic = owner.dead_letter_topic();
         let is_generated = context.service_of(&owner).is_none_or(|service| context.has_generated_code(service));
@@ -103,12 +105,7 @@ impl<'c> DeadLetterQueue<'c> {
         let owners = context.owners();
         let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
         let can_enable = services.is_empty() || services.into_iter().any(|service| context.has_generated_code(service));
-        let mut sinks = context.topology().into_iter().flat_map(Topology::existing_connectors);
-        let help = match (sinks.any(|sink| sink.dead_letters.is_some()), can_enable) {
-            (true, _) => SINK_HELP,
-            (false, true) => ENABLE_HELP,
-            (false, false) => OWN_HANDLING_HELP,
-        };
+        let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
         queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
     }
 
@@ -125,9 +122,23 @@ impl<'c> DeadLetterQueue<'c> {
     }
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
-        let queue = dlq::DeadLetterQueue::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
+        let sink = context.sink_of(&owner);
+        let topic = match context.topology().zip(sink.map(|sink| &sink.dead_letters)) {
+            None => owner.dead_letter_topic(),
+            Some((topology, Some(topic))) => topology[topic.value].name.to_string(),
+            Some((_, None)) => return Ok(None),
+        };
+        let queue = dlq::DeadLetterQueue::open(&context.cluster, &topic, &owner.retry_topic())?;
         let stateless_inputs = context.stateless_inputs(&owner);
-        Ok(queue.map(|queue| Self { context, owner, queue, stateless_inputs, unrecognized: AtomicUsize::new(0) }))
+        Ok(queue.map(|queue| Self {
+            context,
+            owner,
+            topic,
+            sink,
+            queue,
+            stateless_inputs,
+            unrecognized: AtomicUsize::new(0),
+        }))
     }
 
     /// Calls `each` with every matching dead letter, without its content.
@@ -153,6 +164,13 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
+        if self.context.topology().zip(self.sink).is_some_and(|(topology, sink)| sink::is_shared(topology, sink)) {
+            return Err(Failure::usage(format!(
+                "cannot purge `{}`: the topic may have the records of others",
+                self.topic
+            ))
+            .help("give the sink a topic of its own under `dead_letters`; nothing was deleted"));
+        }
         let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
     }
@@ -166,8 +184,8 @@ impl<'c> DeadLetterQueue<'c> {
         let mut reader = Reader::open(&self.context.cluster, self.queue.ranges())?;
         self.unrecognized.store(0, Ordering::Relaxed);
         while let Some(record) = reader.next().await? {
-            let Some(headers) = DeadLetterHeaders::of(&record) else {
-                self.unrecognized.fetch_add(1, Ordering::Relaxed);
+            let Some(headers) = self.headers(&record) else {
+                self.unrecognized.fetch_add(usize::from(self.sink.is_none()), Ordering::Relaxed);
                 continue;
             };
             if filter.matches(&headers) {
@@ -175,6 +193,11 @@ impl<'c> DeadLetterQueue<'c> {
             }
         }
         Ok(())
+    }
+
+    /// The failure of a record; `None` if it is no dead letter of this queue.
+    pub(crate) fn headers(&self, record: &Record) -> Option<DeadLetterHeaders> {
+        self.sink.map_or_else(|| DeadLetterHeaders::of(record), |sink| sink::headers(sink, record))
     }
 
     /// The offsets of the queue at the time it was opened.
@@ -199,8 +222,13 @@ impl<'c> DeadLetterQueue<'c> {
         headers: DeadLetterHeaders,
     ) -> Result<DeadLetter, Failure> {
         // The header that names the original topic selects the types, so it is removed only after decoding.
-        let (_, mut document) = Decoded::with_document(self.context, decoder, record)?;
-        let is_original = |name: &str| !name.starts_with("topology-");
+        let mut typed = record.clone();
+        typed.headers.push(Header { name: "topology-topic".into(), value: Some(headers.origin.topic.clone().into()) });
+        let (_, mut document) =
+            Decoded::with_document(self.context, decoder, if self.sink.is_some() { &typed } else { record })?;
+        let is_original = |name: &str| {
+            !(name.starts_with("topology-") || (self.sink.is_some() && name.starts_with(sink::HEADER_PREFIX)))
+        };
         if let Some(headers) = document["headers"].as_object_mut() {
             headers.retain(|name, _| is_original(name));
         }

@@ -18,6 +18,8 @@ use super::project::{Project, SECRET};
 const DECLARED: &str = "topics: { lines: { value: bytes } }
 connectors: { copy: { class: Copy, reads: [lines], config: { password: '${SECRET}' } } }";
 
+const MAX_BLOCK: &str = "producer.override.max.block.ms";
+
 /// What happens to a write.
 #[derive(Clone, Copy)]
 enum Fault {
@@ -33,13 +35,14 @@ enum Fault {
     Hang,
 }
 
-/// A worker that masks the key `password`.
+/// A worker that masks the key `password`, and adds a key of its own.
 #[derive(Default)]
 struct Worker {
     connectors: BTreeMap<String, Value>,
     faults: VecDeque<Fault>,
     writes: usize,
     is_hung: bool,
+    forbids_overrides: bool,
     /// The trace of a task that has failed.
     trace: Option<String>,
     kafka_cluster_id: Option<&'static str>,
@@ -49,6 +52,7 @@ impl Worker {
     fn info(config: &Value) -> Value {
         let mut config = config.clone();
         config["password"] = json!("••••••••••••");
+        config["__internal.config.version"] = json!("1");
         json!({ "config": config, "type": "sink", "tasks": [{ "task": 0 }] })
     }
 
@@ -57,9 +61,11 @@ impl Worker {
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         match request.route().as_str() {
             "GET /" => ok(json!({ "kafka_cluster_id": self.kafka_cluster_id })),
-            "GET /connector-plugins" => ok(json!([{ "class": "a.CopyConnector", "type": "sink" }])),
+            "GET /connector-plugins" => {
+                ok(json!([{ "class": "a.CopyConnector", "type": "sink" }, { "class": "Feed" }]))
+            }
             "GET /connector-plugins/Copy/config" => ok(json!([{ "name": "login", "type": "PASSWORD" }])),
-            "PUT /connector-plugins/Copy/config/validate" => {
+            "PUT /connector-plugins/Copy/config/validate" | "PUT /connector-plugins/Feed/config/validate" => {
                 let keys = ["connector.class", "tasks.max", "topics", "password"];
                 ok(json!({ "configs": keys.map(|name| json!({ "definition": { "name": name, "type": "STRING" } })) }))
             }
@@ -82,6 +88,9 @@ impl Worker {
     }
 
     fn write(&mut self, config: Value) -> Option<Response> {
+        if self.forbids_overrides && !config[MAX_BLOCK].is_null() {
+            return Some(error(400, "The 'None' policy does not allow 'max.block.ms' to be overridden"));
+        }
         let fault = self.faults.pop_front();
         match fault {
             Some(Fault::Rebalance) => {
@@ -193,7 +202,7 @@ fn a_literal_is_not_shown_as_the_variable_of_another_connector() {
         fixture.worker().connectors.insert(name.to_owned(), config);
     }
     fixture.worker().trace = Some("cannot reach db.test".to_owned());
-    fixture.project.expect("connectors status", 1, &["cannot reach db.test", "cannot reach ${SECRET}"]);
+    fixture.project.expect("connectors status", 0, &["cannot reach db.test", "cannot reach ${SECRET}"]);
 }
 
 #[test]
@@ -221,6 +230,25 @@ fn a_masked_password_differs_only_when_its_variable_does() {
         2,
         &["task 0 has failed: Denied: ${SECRET} at db://<secret>@db"],
     );
+}
+
+#[test]
+fn a_source_waits_for_a_limited_time_unless_that_is_forbidden_or_would_drop_records() {
+    let fixture = Fixture::new(&[]);
+    let source = DECLARED.replace("Copy, reads", "Feed, writes");
+    let limit_with = |keys: &str| {
+        fixture.project.declare(&source.replace("config: {", &format!("config: {{ {keys},")));
+        fixture.project.expect("apply --yes", 0, &["its class does not list them"]);
+        fixture.project.expect("plan --detailed-exitcode", 0, &[]);
+        fixture.project.expect("drift --detailed-exitcode", 0, &[]);
+        fixture.worker().connectors["copy"][MAX_BLOCK].clone()
+    };
+    assert_eq!(limit_with("colour: red"), "60000");
+    assert_eq!(limit_with("errors.tolerance: all"), Value::Null);
+    assert_eq!(limit_with(&format!("{MAX_BLOCK}: 5")), "5");
+    fixture.worker().forbids_overrides = true;
+    assert_eq!(limit_with("colour: red"), Value::Null);
+    assert_eq!(fixture.worker().writes, 4);
 }
 
 #[test]
@@ -315,4 +343,17 @@ fn destroy_without_workers_changes_nothing_unless_connectors_are_skipped() {
     .unwrap();
     fixture.project.expect("destroy --yes", 1, &["connector `copy` cannot be deleted", "--skip-connectors"]);
     fixture.project.expect("destroy --yes --skip-connectors", 0, &["- topic lines", "1 of 1 steps done"]);
+}
+
+#[test]
+fn a_source_has_the_digest_of_the_plans_that_earlier_versions_saved() {
+    let fixture = Fixture::new(&[]);
+    fixture
+        .project
+        .declare("topics: { lines: { value: bytes } }\nconnectors: { copy: { class: Feed, writes: [lines] } }");
+    fixture.project.expect(
+        "plan --format json",
+        0,
+        &["38e332f522e68eb0c2694d2019ee6fbff5c17ce3fd48f953ae5ba99a62a1a31d"],
+    );
 }

@@ -81,7 +81,9 @@ pub(super) fn connector(entry: &mut NodeOverlay, connector: &Connector, polled: 
         Some(format!("{} · {}/{}", summary.kind, summary.count(ConnectorState::Running), summary.tasks.len()));
     match summary.status {
         ConnectorHealth::Running => entry.health = Health::Healthy,
-        ConnectorHealth::Failed | ConnectorHealth::Missing => report(entry, Health::Critical, summary.status.as_str()),
+        ConnectorHealth::Failed | ConnectorHealth::Missing | ConnectorHealth::Stalled => {
+            report(entry, Health::Critical, summary.status.as_str());
+        }
         other => report(entry, Health::Warning, other.as_str()),
     }
     if let Some(group) = summary.group.as_ref().and_then(|group| polled.status(group)) {

@@ -19,6 +19,11 @@ pub(super) fn encode(families: &mut Families<'_>, is_up: Option<bool>, connector
         "Status of the connector and its tasks, in the label `status`.",
         statuses,
     )?;
+    families.gauge(
+        "topology_connector_offset_age_seconds",
+        "Time since a source last committed offsets.",
+        declared().filter_map(|known| Some((labels(&[("connector", &known.name)]), known.offset_age_millis()? / 1000))),
+    )?;
     let mut tasks = |name: &str, help: &str, count: fn(&ConnectorSummary) -> usize| {
         families.gauge(name, help, declared().map(|known| (labels(&[("connector", &known.name)]), count(known))))
     };

@@ -59,6 +59,9 @@ pub(crate) fn connector(view: &View, polled: &PolledState, name: &str) -> Html<S
         tiles.push(Tile::optional("Lag", polled.lag(group).map(units::measured)).link(ui::path("/groups", group)));
         tiles.push(Tile::optional("Time lag", polled.time_lag(group).map(units::time_lag)));
     }
+    if summary.kind == "source" {
+        tiles.push(Tile::optional("Offsets moved", summary.offset_age_millis().map(ago)));
+    }
     let declared = polled.topology.as_deref().and_then(|topology| Some((topology, find(topology, name)?)));
     let page = if group.is_some() { page.with_charts() } else { page };
     page.render(html! {
@@ -66,6 +69,7 @@ pub(crate) fn connector(view: &View, polled: &PolledState, name: &str) -> Html<S
         @if summary.status == ConnectorHealth::Missing && summary.failure.is_none() {
             (ui::notice(Tone::Bad, html! { "The workers do not have this connector. " code { "topology apply" } " creates it." }))
         }
+        @if let Some(hint) = summary.hint() { (ui::notice(Tone::Warning, html! { strong { "No progress: " } (hint.replace('`', "")) })) }
         (ui::tiles(tiles))
         (ui::card("Tasks", tasks(view, summary)))
         @for instance in summary.instances() {
@@ -139,6 +143,11 @@ fn columns<'a>(topology: &'a Topology, polled: &'a PolledState) -> Table<'a, &'a
         .text("Topics", move |row| find(topology, &row.name).map(|known| topics(topology, known)).unwrap_or_default())
         .value("Lag", move |row| polled.lag(row.group.as_ref()?), units::measured)
         .value("Time lag", move |row| polled.time_lag(row.group.as_ref()?), units::time_lag)
+        .value("Offsets moved", |row| row.offset_age_millis(), ago)
+}
+
+fn ago(milliseconds: u64) -> String {
+    if milliseconds == 0 { "just now".to_owned() } else { format!("{} ago", units::duration(milliseconds)) }
 }
 
 fn worst_first<'a>(connectors: impl Iterator<Item = &'a ConnectorSummary>) -> Vec<&'a ConnectorSummary> {
@@ -179,7 +188,7 @@ fn facts(topology: &Topology, connector: &Connector, polled: &PolledState) -> Ma
 fn badge(summary: &ConnectorSummary) -> Markup {
     let tone = match summary.status {
         ConnectorHealth::Running => Tone::Good,
-        ConnectorHealth::Failed | ConnectorHealth::Missing => Tone::Bad,
+        ConnectorHealth::Failed | ConnectorHealth::Missing | ConnectorHealth::Stalled => Tone::Bad,
         _ => Tone::Warning,
     };
     html! {

@@ -1,15 +1,15 @@
 //! Plans and runs an operation on a connector.
 
-use provision::connect::{ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
+use provision::connect::{ConnectClient, ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
 use provision::internal::{LOST_DELETIONS, SnapshotScope, captures_changes};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use topology::ir::{ConnectorKind, Start};
 
 use super::control::{OwnedConnector, is_paused, missing};
 use super::{ConnectorHealth, ConnectorOperation, snapshot, sorted_offsets};
 use crate::FORMAT_VERSION;
 use crate::context::ClusterContext;
-use crate::event::Observer;
+use crate::event::{Event, Observer};
 use crate::failure::Failure;
 
 const SKIP_RISK: &str = "It continues at the end of its topics, because its `auto.offset.reset` is `latest`. The records \
@@ -17,12 +17,28 @@ const SKIP_RISK: &str = "It continues at the end of its topics, because its `aut
 const SNAPSHOT_RISK: &str = "It takes a new snapshot of all its tables. Consumers get every row again, and a tombstone for \
                              each deleted row, but not the changes in between.";
 
+const MOVE_RISK: &str = "It continues from the new offsets. Later ones skip changes, which its topics then lack. Earlier \
+                         ones repeat changes, as far as its source still has them.";
+
+/// Another way to run a [`ConnectorOperation`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OperationVariant {
+    /// A pause that also removes the tasks, which closes their connections.
+    Stop,
+    /// A restart that includes what is running.
+    RestartAll,
+    /// A reset of some partitions of a source to these offsets.
+    SetOffsets(Vec<ConnectorOffset>),
+}
+
 /// An operation on a connector that the manifest owns.
 #[derive(Debug)]
 pub struct ConnectorChange<'c> {
     context: &'c ClusterContext,
     connector: OwnedConnector<'c>,
     operation: ConnectorOperation,
+    variant: Option<OperationVariant>,
     risk: Option<&'static str>,
 }
 
@@ -35,6 +51,9 @@ pub struct ConnectorChangeReport {
     /// The operation.
     #[serde(skip)]
     pub operation: ConnectorOperation,
+    /// Its variant, if any.
+    #[serde(skip)]
+    pub variant: Option<OperationVariant>,
     /// Whether the change was only planned.
     pub dry_run: bool,
     /// Whether there was anything to do.
@@ -43,8 +62,30 @@ pub struct ConnectorChangeReport {
     pub status: ConnectorHealth,
     /// The consequences of a reset, in full sentences.
     pub risk: Option<&'static str>,
-    /// The offsets that a reset deletes.
+    /// The offsets before a reset.
     pub offsets: Vec<ConnectorOffset>,
+}
+
+impl OperationVariant {
+    /// Parses the JSON of `topology connectors offsets`, or that of a worker. `source` names the input in messages.
+    pub fn set_offsets(source: &str, json: &[u8]) -> Result<Self, Failure> {
+        #[derive(Deserialize)]
+        struct Document {
+            offsets: Vec<ConnectorOffset>,
+        }
+        let refusal = |why: &str| {
+            Failure::usage(format!("cannot read offsets from {source}: {why}"))
+                .help("edit the output of `topology connectors offsets CONNECTOR --format json`; nothing was changed")
+        };
+        let Document { offsets } = serde_json::from_slice(json).map_err(|error| refusal(&error.to_string()))?;
+        if offsets.is_empty() {
+            return Err(refusal("`offsets` is empty"));
+        }
+        if !offsets.iter().flat_map(|it| [&it.partition, &it.offset]).all(|it| it.is_object() || it.is_null()) {
+            return Err(refusal("each `partition` and `offset` must be an object or null"));
+        }
+        Ok(Self::SetOffsets(offsets))
+    }
 }
 
 impl<'c> ConnectorChange<'c> {
@@ -57,7 +98,29 @@ impl<'c> ConnectorChange<'c> {
             (ConnectorKind::Source, _) if captures_changes(&connector.declared.class.value) => LOST_DELETIONS,
             (kind, _) => reset_risk(kind),
         };
-        Ok(Self { context, connector, operation, risk: (operation == ConnectorOperation::Reset).then_some(risk) })
+        Ok(Self {
+            context,
+            connector,
+            operation,
+            variant: None,
+            risk: (operation == ConnectorOperation::Reset).then_some(risk),
+        })
+    }
+
+    /// Like [`Self::new`], for a variant of an operation.
+    pub fn of_variant(context: &'c ClusterContext, name: &str, variant: OperationVariant) -> Result<Self, Failure> {
+        let (operation, risk) = match variant {
+            OperationVariant::Stop => (ConnectorOperation::Pause, None),
+            OperationVariant::RestartAll => (ConnectorOperation::Restart, None),
+            OperationVariant::SetOffsets(_) if super::find(context, name)?.kind == ConnectorKind::Sink => {
+                return Err(Failure::usage(format!(
+                    "`{name}` is a sink, whose offsets are those of its consumer group"
+                ))
+                .help(format!("move them with `topology offsets reset {name} --to POINT --restart`")));
+            }
+            OperationVariant::SetOffsets(_) => (ConnectorOperation::Reset, Some(MOVE_RISK)),
+        };
+        Ok(Self { variant: Some(variant), risk, ..Self::new(context, name, operation)? })
     }
 
     /// Reports what the operation would do.
@@ -68,6 +131,7 @@ impl<'c> ConnectorChange<'c> {
             format_version: FORMAT_VERSION,
             connector: self.connector.name().to_owned(),
             operation: self.operation,
+            variant: self.variant.clone(),
             dry_run: true,
             changed: self.has_effect(&status)?,
             status: ConnectorHealth::of(Some(&status)),
@@ -79,13 +143,20 @@ impl<'c> ConnectorChange<'c> {
     /// Runs the operation, and waits until it has taken effect.
     pub fn apply(&self, observer: &dyn Observer) -> Result<ConnectorChangeReport, Failure> {
         let (connector, mut report) = (&self.connector, ConnectorChangeReport { dry_run: false, ..self.plan()? });
+        if report.changed && connector.status()?.is_unassigned() {
+            observer.notify(Event::Warning("a task has no worker; its reassignment can take 5 minutes"));
+        }
         match self.operation {
             _ if !report.changed => return Ok(report),
+            _ if self.variant == Some(OperationVariant::Stop) => connector.stop()?,
+            _ if self.variant == Some(OperationVariant::RestartAll) => connector.restart(ConnectClient::restart_all)?,
             ConnectorOperation::Pause => connector.pause()?,
             ConnectorOperation::Resume => connector.resume()?,
-            ConnectorOperation::Restart => connector.restart_failed(&connector.status()?)?,
+            ConnectorOperation::Restart => connector.restart(ConnectClient::restart_failed)?,
             ConnectorOperation::Reset
-                if connector.declared.capture.is_some() && !connector.status()?.is_suspended() =>
+                if self.variant.is_none()
+                    && connector.declared.capture.is_some()
+                    && !connector.status()?.is_suspended() =>
             {
                 snapshot::take(self.context, connector.declared, SnapshotScope::Reset, observer)?;
             }
@@ -94,7 +165,12 @@ impl<'c> ConnectorChange<'c> {
                 report.offsets = connector.while_stopped(observer, || {
                     // Stopping has committed the latest offsets.
                     let offsets = self.offsets()?;
-                    connector.client.reset_offsets(connector.name())?;
+                    match &self.variant {
+                        Some(OperationVariant::SetOffsets(new)) => {
+                            connector.client.set_offsets(connector.name(), new)?;
+                        }
+                        _ => connector.client.reset_offsets(connector.name())?,
+                    }
                     Ok(offsets)
                 })?;
             }
@@ -107,6 +183,9 @@ impl<'c> ConnectorChange<'c> {
         let (name, state) = (self.connector.name(), status.connector.state);
         let is_suspended = |state| matches!(state, ConnectorState::Paused | ConnectorState::Stopped);
         let is_blocked = match self.operation {
+            _ if matches!(self.variant, Some(OperationVariant::Stop | OperationVariant::RestartAll)) => {
+                return Ok(ConnectorHealth::of(Some(status)) != ConnectorHealth::Stopped);
+            }
             ConnectorOperation::Restart => return Ok(status.failure().is_some()),
             ConnectorOperation::Reset => return Ok(true),
             ConnectorOperation::Pause => state == ConnectorState::Failed,

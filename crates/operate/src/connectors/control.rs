@@ -17,6 +17,10 @@ use crate::interrupt;
 
 /// How long the workers may take to act on a request.
 const TIMEOUT: Duration = Duration::from_secs(90);
+/// The same while a task is unassigned: the workers wait five minutes for one of them to return.
+const REASSIGNMENT_TIMEOUT: Duration = Duration::from_mins(6);
+/// How long a connector may take to create its tasks, before it counts as having none.
+const NO_TASKS_FOR: Duration = Duration::from_secs(15);
 /// How long tasks must run without a failure.
 const RUNNING_FOR: Duration = Duration::from_secs(2);
 /// How long a failure must last, because it may be the one that a restart is about to clear.
@@ -71,9 +75,13 @@ impl<'c> OwnedConnector<'c> {
         self.wait_for(ConnectorHealth::Running)
     }
 
-    /// Restarts what has failed. The tasks of a paused connector start paused.
-    pub(super) fn restart_failed(&self, before: &ConnectorStatus) -> Result<(), Failure> {
-        self.client.restart_failed(self.name())?;
+    /// Sends a request to restart. The tasks of a paused connector start paused.
+    pub(super) fn restart(
+        &self,
+        request: fn(&ConnectClient, &str) -> Result<(), provision::Error>,
+    ) -> Result<(), Failure> {
+        let before = self.status()?;
+        request(&self.client, self.name())?;
         let is_paused = before.connector.state == ConnectorState::Paused;
         self.wait_for(if is_paused { ConnectorHealth::Paused } else { ConnectorHealth::Running })
     }
@@ -111,7 +119,7 @@ impl<'c> OwnedConnector<'c> {
         result
     }
 
-    fn stop(&self) -> Result<(), Failure> {
+    pub(super) fn stop(&self) -> Result<(), Failure> {
         self.client.stop(self.name())?;
         let is_stopped = |status: &ConnectorStatus| ConnectorHealth::of(Some(status)) == ConnectorHealth::Stopped;
         self.wait("stopped", |status| is_stopped(status).then_some(Duration::ZERO)).map(drop)
@@ -121,6 +129,7 @@ impl<'c> OwnedConnector<'c> {
     fn wait_for(&self, wanted: ConnectorHealth) -> Result<(), Failure> {
         let status = self.wait(wanted.as_str(), |status| match ConnectorHealth::of(Some(status)) {
             ConnectorHealth::Failed => Some(FAILED_FOR),
+            _ if status.runs_without_tasks() => Some(NO_TASKS_FOR),
             health => (health == wanted).then_some(RUNNING_FOR),
         })?;
         let (name, Some(failure)) = (self.name(), status.failure()) else { return Ok(()) };
@@ -137,13 +146,19 @@ impl<'c> OwnedConnector<'c> {
     ) -> Result<ConnectorStatus, Failure> {
         let start = Instant::now();
         let (mut status, mut since) = (self.status()?, start);
+        let mut timeout = TIMEOUT;
         while required(&status).is_none_or(|duration| since.elapsed() < duration) {
-            if start.elapsed() > TIMEOUT {
+            if status.is_unassigned() {
+                timeout = REASSIGNMENT_TIMEOUT;
+            }
+            if start.elapsed() > timeout {
                 let (name, health) = (self.name(), ConnectorHealth::of(Some(&status)).as_str());
                 let message =
-                    format!("connector `{name}` is {health}, not {goal}, {} s after the request", TIMEOUT.as_secs());
-                return Err(Failure::environment(message)
-                    .help(format!("the request may still take effect; check `topology connectors status {name}`")));
+                    format!("connector `{name}` is {health}, not {goal}, {} s after the request", timeout.as_secs());
+                return Err(Failure::environment(message).help(format!(
+                    "the request may still take effect, which takes 5 minutes after the loss of a worker; \
+                     check `topology connectors status {name}`"
+                )));
             }
             thread::sleep(POLL_INTERVAL);
             let current = self.status()?;

@@ -93,6 +93,12 @@ impl DeadLetterQueue<'_> {
     fn check_replayable(&self) -> Result<(), Failure> {
         let name = self.owner.name();
         let refusal = |why: &str| Failure::usage(format!("cannot replay the dead letters of `{name}`: {why}"));
+        if self.sink.is_some() {
+            return Err(refusal("a sink connector has no retry topic").help(format!(
+                "produce the corrected records to its topic, or read the topic again with `topology offsets reset {name} --to \
+                 POINT --restart`"
+            )));
+        }
         self.context.require_retry_support(name)?;
         if !self.queue.has_retry_topic {
             let why = format!("retry topic `{}` does not exist", self.owner.retry_topic());

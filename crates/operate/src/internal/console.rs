@@ -30,6 +30,7 @@ pub use self::actions::{ActionTracker, Mode, invalid, parse};
 pub use self::changes::Comparison;
 pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
+use crate::connectors::SourceProgress;
 use crate::failure::Failure;
 use crate::monitor::{self, LagHistory, ServiceAddress};
 
@@ -62,6 +63,7 @@ pub struct Backend {
     applies: Mutex<Option<changes::CachedApplies>>,
     /// Created by the first poll of the connectors, and reused with its connections and its token.
     connect: Mutex<Option<ConnectClient>>,
+    progress: Mutex<SourceProgress>,
 }
 
 impl Backend {
@@ -76,6 +78,7 @@ impl Backend {
             reassignment: Mutex::default(),
             applies: Mutex::default(),
             connect: Mutex::default(),
+            progress: Mutex::new(SourceProgress::new(connection)),
             loaded: Mutex::new(Arc::new(loaded)),
         })
     }

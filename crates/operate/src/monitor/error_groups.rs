@@ -60,7 +60,7 @@ fn read(
     let reading = async {
         let mut reader = Reader::open(&context.cluster, queue.ranges())?;
         while let Some(record) = reader.next().await? {
-            let Some(headers) = DeadLetterHeaders::of(&record) else {
+            let Some(headers) = queue.headers(&record) else {
                 unrecognized += 1;
                 continue;
             };
@@ -83,7 +83,7 @@ fn read(
     let mut groups: Vec<_> = groups.into_values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.last));
     let groups = groups.into_iter().map(|group| group.finish(queue, decoder)).collect::<Result<_, _>>()?;
-    let (service, topic) = (queue.owner.name().to_owned(), queue.owner.dead_letter_topic());
+    let (service, topic) = (queue.owner.name().to_owned(), queue.topic.clone());
     Ok(DlqErrors { service, topic, is_complete, unrecognized, groups })
 }
 

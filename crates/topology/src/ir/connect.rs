@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
+use std::time::Duration;
 
 use indexmap::IndexMap;
 
-use super::{ConfigEntry, Plugin, Topology, Workload};
+use super::{ConfigEntry, Connector, DatabaseKind, Plugin, Topology, Workload};
 use crate::name::PrincipalName;
 use crate::source::{Location, Spanned};
 use crate::template::Template;
@@ -87,12 +88,37 @@ impl Topology {
             || self.existing_connectors().any(|connector| connector.setting("exactly.once.support") == Some("required"))
     }
 
-    /// The `connect.version` of the selected environment, or else the only one that the other environments declare.
+    /// The `connect.version` of the selected environment. If it has neither that nor an `image`, the only version that the
+    /// other environments declare.
     pub fn worker_image_version(&self) -> Option<&str> {
         let declared = self.environments.iter().filter_map(|environment| environment.connect.version.as_ref());
         let versions: BTreeSet<&str> = declared.map(|version| version.value.as_str()).collect();
         let own = self.selected_connect().and_then(|connect| Some(connect.version.as_ref()?.value.as_str()));
-        own.or(versions.first().copied().filter(|_| versions.len() == 1))
+        let has_image = self.selected_connect().is_some_and(|connect| connect.image.is_some());
+        own.or(versions.first().copied().filter(|_| versions.len() == 1 && !has_image))
+    }
+
+    /// The topic to which a source commits its offsets, as far as the manifest says.
+    pub fn source_offset_topic(&self, source: &Connector) -> String {
+        let [_, default, _] = self.worker_topics();
+        let named = source.setting("offsets.storage.topic").or_else(|| self.worker_property("offset.storage.topic"));
+        named.map_or(default, str::to_owned)
+    }
+
+    /// How long the offsets of a healthy source can stand still: three heartbeats and two commits, and at least a minute.
+    /// `None` unless the source is known to send heartbeats while its database is idle.
+    pub fn stall_timeout(&self, source: &Connector) -> Option<Duration> {
+        const MINUTE: Duration = Duration::from_mins(1);
+        let millis = |text: &str| text.trim().parse().ok().map(Duration::from_millis);
+        let is_streaming = source.setting("snapshot.mode") != Some("initial_only");
+        let mut heartbeat =
+            millis(source.setting("heartbeat.interval.ms")?).filter(|it| is_streaming && !it.is_zero())?;
+        if DatabaseKind::of_class(&source.class.value)? != DatabaseKind::PostgreSql {
+            // Only an event of the binary log causes a heartbeat, and an idle server sends one in this interval.
+            heartbeat = heartbeat.max(source.setting("connect.keep.alive.interval.ms").map_or(Some(MINUTE), millis)?);
+        }
+        let commit = self.worker_property("offset.flush.interval.ms").map_or(Some(MINUTE), millis)?;
+        Some((heartbeat * 3 + commit * 2).max(MINUTE))
     }
 
     /// A worker property of the selected environment, as written.

@@ -162,6 +162,52 @@ fn assert_the_connectors_of_others_are_refused(pipeline: &Pipeline) {
 }
 
 #[test]
+fn a_source_is_restarted_stopped_and_moved_and_a_sink_has_dead_letters() {
+    let pipeline = Pipeline::new("moved");
+    let file = pipeline.path().join("topology.yaml");
+    edit(&file, "topics: { ", "topics: { moved-dead: { value: bytes }, ");
+    edit(&file, "connect: { ", "connect: { config: { offset.storage.topic: connect-offsets }, ");
+    edit(
+        &file,
+        "reads: [moved], config: { ",
+        "reads: [moved], dead_letters: moved-dead, config: { errors.tolerance: all, value.converter.schemas.enable: false, \
+         value.converter: org.apache.kafka.connect.json.JsonConverter, value.converter.replace.null.with.default: false, ",
+    );
+    fs::write(pipeline.path().join("in"), "1\noops\n2\n").expect("the directory is writable");
+    pipeline.run("apply --yes", 0);
+    pipeline.wait_for_output("12");
+
+    let starts = pipeline.connect.starts("moved-in");
+    assert_contains(&pipeline.run("connectors restart moved-in", 0).stdout, &["nothing to restart", "--all"]);
+    assert_contains(&pipeline.run("connectors restart moved-in --all", 0).stdout, &["restarted moved-in"]);
+    assert_contains(&pipeline.run("connectors stop moved-in", 0).stdout, &["its status is stopped"]);
+    assert!(pipeline.connect.starts("moved-in") > starts);
+    poll::until("the status has the time of the last commit", 60, || {
+        let text = pipeline.run("connectors status moved-in", 0).stdout;
+        if text.contains("s ago") { Ok(()) } else { Err(text) }
+    });
+
+    let mut offsets = pipeline.run("connectors offsets moved-in --format json", 0).json();
+    let mut set = |position: Value, rest: &str, code| {
+        offsets["offsets"][0]["offset"]["position"] = position;
+        fs::write(pipeline.path().join("new.json"), offsets.to_string()).expect("the directory is writable");
+        pipeline.run(&format!("connectors set-offsets {rest} new.json"), code).transcript()
+    };
+    assert_contains(&set(json!(7), "moved-out", 2), &["topology offsets reset moved-out"]);
+    assert_contains(&set(json!(7), "moved-in", 2), &["skip changes", "--yes"]);
+    assert_contains(&set(json!("end"), "moved-in --yes", 3), &["set the offsets of", "position"]);
+    assert_contains(&set(json!(7), "moved-in --yes", 0), &["its status is stopped", r#"{"position":9}"#]);
+    pipeline.run("connectors resume moved-in", 0);
+    pipeline.wait_for_output("122");
+
+    assert_contains(&pipeline.run("dlq list", 0).stdout, &["moved:0:1", "poison", "Unrecognized token 'oops'"]);
+    let letter = pipeline.run("dlq show moved-out --format json", 0).json();
+    assert_eq!((&letter["value"], &letter["headers"]), (&json!("oops"), &json!({})));
+    assert_contains(&pipeline.run("dlq replay moved-out", 2).stderr, &["no retry topic"]);
+    assert_contains(&pipeline.run("dlq purge moved-out --yes", 0).stdout, &["deleted 1 dead letter"]);
+}
+
+#[test]
 fn the_script_of_a_compose_export_creates_the_connectors() {
     let pipeline = Pipeline::new("composed");
     let file: Value =

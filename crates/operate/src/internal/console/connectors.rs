@@ -14,6 +14,8 @@ impl Backend {
         };
         let mut known = lock(&self.connect);
         let client = known.take().map_or_else(|| connectors::client(&context.connection), Ok)?;
-        connectors::summaries(known.insert(client), topology)
+        let mut summaries = connectors::summaries(known.insert(client), topology)?;
+        self.client_runtime.block_on(lock(&self.progress).update(topology, &mut summaries));
+        Ok(summaries)
     }
 }

@@ -12,8 +12,6 @@ pub(super) type Setting = (&'static str, &'static str);
 
 /// Without it, a source waits forever for a topic that does not exist.
 const MAX_BLOCK: Setting = ("producer.override.max.block.ms", "60000");
-/// Five minutes. Without it, Debezium retries forever, even with a password that has been replaced.
-const MAX_RETRIES: Setting = ("errors.max.retries", "30");
 /// Without it, a dead letter has neither its origin nor its error.
 const CONTEXT_HEADERS: Setting = ("errors.deadletterqueue.context.headers.enable", "true");
 
@@ -23,11 +21,7 @@ pub(super) fn of(definition: &ConnectorDefinition) -> Vec<Setting> {
     let is_source = definition.kind == ConnectorKind::Source;
     // A source that tolerates errors would drop the record whose wait has ended.
     let is_strict = !has("errors.tolerance") || definition.setting("errors.tolerance") == Some("none");
-    let settings = [
-        (MAX_BLOCK, is_source && is_strict),
-        (MAX_RETRIES, is_source && definition.class().starts_with("io.debezium.")),
-        (CONTEXT_HEADERS, has("errors.deadletterqueue.topic.name")),
-    ];
+    let settings = [(MAX_BLOCK, is_source && is_strict), (CONTEXT_HEADERS, has("errors.deadletterqueue.topic.name"))];
     settings.into_iter().filter(|((key, _), applies)| *applies && !has(key)).map(|(setting, _)| setting).collect()
 }
 
@@ -39,5 +33,5 @@ pub(super) fn is_named_in(message: &str, (key, _): Setting) -> bool {
 /// Whether an entry of a worker's configuration is such a setting, or one of the worker itself, such as
 /// `__internal.config.version`.
 pub(super) fn is_added(key: &str, value: &str) -> bool {
-    key.starts_with("__") || [MAX_BLOCK, MAX_RETRIES, CONTEXT_HEADERS].contains(&(key, value))
+    key.starts_with("__") || [MAX_BLOCK, CONTEXT_HEADERS].contains(&(key, value))
 }
