@@ -1,15 +1,17 @@
--- The source table, its publication, and the target table. The server needs `wal_level = logical`.
-CREATE TABLE orders (
-    id       bigint PRIMARY KEY,
-    customer text   NOT NULL,
-    status   text   NOT NULL,
-    cents    bigint NOT NULL
+-- The two source tables, and the target table. The server needs `wal_level = logical`.
+CREATE TABLE customers (
+    id      bigint PRIMARY KEY,
+    country text   NOT NULL
 );
--- Without this, the change of a row omits the large values that it has not changed.
-ALTER TABLE orders REPLICA IDENTITY FULL;
-CREATE PUBLICATION revenue FOR TABLE orders;
 
--- A truncation names no rows, so they would stay in the topic and in the totals.
+CREATE TABLE orders (
+    id          bigint         PRIMARY KEY,
+    customer_id bigint         NOT NULL REFERENCES customers,
+    status      text           NOT NULL,
+    amount      numeric(18, 2) NOT NULL
+);
+
+-- A truncation names no rows, so they would stay in the totals until the next `topology apply`.
 CREATE FUNCTION refuse_truncate() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     RAISE EXCEPTION 'Debezium does not capture TRUNCATE' USING HINT = 'Use DELETE.';
@@ -18,9 +20,10 @@ $$;
 CREATE TRIGGER refuse_truncate BEFORE TRUNCATE ON orders EXECUTE FUNCTION refuse_truncate();
 
 CREATE TABLE totals (
-    customer text   PRIMARY KEY,
-    orders   bigint NOT NULL,
-    cents    bigint NOT NULL
+    country text           PRIMARY KEY,
+    orders  bigint         NOT NULL,
+    amount  numeric(20, 2) NOT NULL
 );
 
-INSERT INTO orders VALUES (1, 'ada', 'paid', 1200), (2, 'ada', 'open', 300), (3, 'bob', 'paid', 450);
+INSERT INTO customers VALUES (1, 'Chile'), (2, 'Kenya');
+INSERT INTO orders VALUES (1, 1, 'paid', 12.00), (2, 1, 'open', 3.00), (3, 2, 'paid', 4.50);

@@ -9,7 +9,7 @@ use topology_tests::binary::{self, Outcome, assert_contains};
 use topology_tests::connect::Connect;
 use topology_tests::poll;
 use topology_tests::postgres::Postgres;
-use topology_tests::project::{edit, example};
+use topology_tests::project::{copy, edit, example};
 use topology_tests::up::Up;
 
 use crate::scenario::{COLD_START_SECONDS, Scenario, assert_all_exited, phase_in, pid_in, processes, send, status};
@@ -43,7 +43,7 @@ pub(crate) fn connectors_resume_and_are_added_on_apache_kafka(_: &mut Scenario) 
     revenue.the_worker_is_killed();
     up.stop();
     drop(up);
-    revenue.change("DELETE FROM orders WHERE customer = 'ada'");
+    revenue.change("DELETE FROM orders WHERE customer_id = 1");
     let mut up = revenue.up();
     revenue.wait_for_totals();
     revenue.nothing_is_left_to_do();
@@ -94,10 +94,11 @@ impl Revenue {
     /// Waits until the target table equals the result of the same aggregation in SQL, and returns its rows.
     #[track_caller]
     fn wait_for_totals(&self) -> String {
-        let query = "SELECT customer, count(*), sum(cents) FROM orders WHERE status = 'paid' GROUP BY 1 ORDER BY 1";
+        let query = "SELECT country, count(*), sum(amount) FROM orders JOIN customers c ON c.id = customer_id \
+                     WHERE status = 'paid' GROUP BY 1 ORDER BY 1";
         let expected = self.postgres.query(query);
         poll::until(&format!("the totals are {expected:?}"), 90, || {
-            let actual = self.postgres.query("SELECT customer, orders, cents FROM totals ORDER BY 1");
+            let actual = self.postgres.query("SELECT country, orders, amount FROM totals ORDER BY 1");
             let log = |name: &str| self.run(&["logs", name, "--tail", "40"]).stdout;
             if actual == expected { Ok(actual) } else { Err([actual, log("totals"), log("connect")].join("\n")) }
         })
@@ -108,23 +109,25 @@ impl Revenue {
     }
 
     fn rows_are_inserted_updated_and_deleted(&self) {
-        assert_eq!(self.wait_for_totals(), "ada|1|1200\nbob|1|450\n", "the snapshot");
-        self.change("INSERT INTO orders VALUES (4, 'zoë', 'paid', 9007199254740993)");
+        assert_eq!(self.wait_for_totals(), "Chile|1|12.00\nKenya|1|4.50\n", "the snapshot");
+        self.change("INSERT INTO customers VALUES (3, 'Türkiye'), (4, 'Nepal')");
+        self.change("INSERT INTO orders VALUES (4, 3, 'paid', 90071992547409.93)");
         self.change("UPDATE orders SET status = 'paid' WHERE id = 2");
-        assert_eq!(self.wait_for_totals(), "ada|2|1500\nbob|1|450\nzoë|1|9007199254740993\n");
+        assert_eq!(self.wait_for_totals(), "Chile|2|15.00\nKenya|1|4.50\nTürkiye|1|90071992547409.93\n");
         self.change("DO $$ BEGIN TRUNCATE orders; EXCEPTION WHEN raise_exception THEN NULL; END $$");
         self.change("DELETE FROM orders WHERE id = 3");
-        self.change("UPDATE orders SET id = 5, customer = 'eve' WHERE id = 1");
-        assert_eq!(self.wait_for_totals(), "ada|1|300\neve|1|1200\nzoë|1|9007199254740993\n");
+        self.change("UPDATE orders SET id = 5, customer_id = 4 WHERE id = 1");
+        assert_eq!(self.wait_for_totals(), "Chile|1|3.00\nNepal|1|12.00\nTürkiye|1|90071992547409.93\n");
     }
 
     /// Rows change just before the kill, when their offsets are not committed, and while the worker is down.
     fn the_worker_is_killed(&self) {
         let killed = self.worker();
-        self.change("INSERT INTO orders SELECT n, 'c' || n % 7, 'paid', n FROM generate_series(100, 400) n");
+        self.change("INSERT INTO orders SELECT n, 1 + n % 4, 'paid', n FROM generate_series(100, 400) n");
         send(killed, Signal::KILL);
-        self.change("UPDATE orders SET customer = 'ada', cents = cents + 1 WHERE id % 3 = 0");
-        self.change("DELETE FROM orders WHERE customer IN ('c2', 'eve')");
+        self.change("UPDATE orders SET customer_id = 1, amount = amount + 0.01 WHERE id % 3 = 0");
+        self.change("DELETE FROM orders WHERE customer_id = 4");
+        self.change("UPDATE customers SET country = 'Peru' WHERE id = 2");
         self.wait_for_totals();
         poll::until("the new worker is ready", 60, || {
             let status = status(&self.folder);
@@ -144,19 +147,19 @@ impl Revenue {
     fn a_slot_has_one_connector(&self) {
         let manifest = self.folder.join("topology.yaml");
         let original = fs::read(&manifest).expect("the manifest exists");
-        edit(&manifest, "  orders-cdc:", "  renamed:");
+        let slot = self.postgres.query("SELECT slot_name FROM pg_replication_slots");
+        let host = "database.hostname: ";
+        let kept = format!("topic.prefix: db\n      slot.name: {slot}      publication.name: {slot}      {host}");
+        edit(&manifest, "  db:", "  renamed:");
+        edit(&manifest, host, &kept);
+        copy(&self.folder.join("schemas/db"), &self.folder.join("schemas/renamed"));
         let refusal = self.run(&["plan"]).expect_code(1).stdout;
-        assert_contains(&refusal, &["`renamed` would share the replication slot of connector `orders-cdc`"]);
+        assert_contains(&refusal, &["`renamed` would share the replication slot of connector `db`"]);
         let plan = self.run(&["plan", "--delete"]).expect_code(0).stdout;
         assert_contains(&plan, &["it lacks the offsets", "Unless another connector uses the slot"]);
 
-        let (mode, host) = ("publication.autocreate.mode: ", "database.hostname: ");
-        edit(&manifest, "slot.name: revenue", "slot.name: other");
-        edit(&manifest, &format!("{mode}disabled"), &format!("{mode}filtered"));
-        assert_contains(
-            &self.run(&["plan"]).expect_code(1).stdout,
-            &["share the publication of connector `orders-cdc`"],
-        );
+        edit(&manifest, "slot.name: ", "slot.name: other_");
+        assert_contains(&self.run(&["plan"]).expect_code(1).stdout, &["share the publication of connector `db`"]);
         edit(&manifest, &format!("{host}\"${{PGHOST}}\""), &format!("{host}127.1"));
         assert_contains(&self.run(&["plan"]).stdout, &["has a publication of the same name at another address"]);
         fs::write(&manifest, original).expect("the manifest is writable");
@@ -165,18 +168,18 @@ impl Revenue {
     /// The commands for records read and write the plain JSON of the connectors.
     fn records_are_typed(&self) {
         let produce = |value: &str| self.run(&["topic", "produce", "totals", "--key", "manual", value]);
-        assert_ne!(produce(r#"{"orders": "one", "cents": 2}"#).code, 0);
-        produce(r#"{"orders": 1, "cents": 2}"#).expect_code(0);
+        assert_ne!(produce(r#"{"orders": "one", "amount": "0.02"}"#).code, 0);
+        produce(r#"{"orders": 1, "amount": "0.02"}"#).expect_code(0);
         poll::until("the sink has written the record", 60, || {
-            let row = self.postgres.query("SELECT orders, cents FROM totals WHERE customer = 'manual'");
-            if row == "1|2\n" { Ok(()) } else { Err(row) }
+            let row = self.postgres.query("SELECT orders, amount FROM totals WHERE country = 'manual'");
+            if row == "1|0.02\n" { Ok(()) } else { Err(row) }
         });
         let tail = ["topic", "tail", "db.public.orders", "--from", "earliest", "--until-end", "--format", "json"];
         let tail = self.run(&tail).expect_code(0).stdout;
         let records = tail.lines().map(|line| serde_json::from_str::<Value>(line).expect("each line is JSON"));
         let values: Vec<Value> =
-            records.filter(|record| record["key"] == 3).map(|record| record["value"].clone()).collect();
-        assert_eq!(values[..2], [json!({"id": 3, "customer": "bob", "status": "paid", "cents": 450}), Value::Null]);
+            records.filter(|record| record["key"] == json!({"id": 3})).map(|record| record["value"].clone()).collect();
+        assert_eq!(values[..2], [json!({"id": 3, "customer_id": 2, "status": "paid", "amount": "4.50"}), Value::Null]);
     }
 
     /// The worker gets the plugin and the variable only from `up`, so `apply` is refused.
@@ -190,11 +193,11 @@ impl Revenue {
         assert_contains(&self.run(&["apply", "--yes"]).expect_code(3).stderr, &["${env:ARCHIVE}", "topology up"]);
         let variables = [self.variables(), vec![("ARCHIVE", "archive.txt")]].concat();
         binary::run_with(&self.folder, &["up"], &variables).expect_code(0);
-        self.change("INSERT INTO orders VALUES (6, 'joe', 'paid', 31415)");
+        self.change("INSERT INTO orders VALUES (6, 4, 'paid', 314.15)");
         self.wait_for_totals();
         poll::until("the file has the total", 60, || {
             let text = fs::read_to_string(self.folder.join("archive.txt")).map_err(|error| error.to_string())?;
-            if text.contains(r#"{"orders":1,"cents":31415}"#) { Ok(()) } else { Err(text) }
+            if text.contains(r#"{"orders":1,"amount":"314.15"}"#) { Ok(()) } else { Err(text) }
         });
     }
 }

@@ -2,12 +2,12 @@
 
 //! Registry schemas and serialization of the Protobuf and JSON Schema types.
 
-impl ::topology_codec::Event for crate::json::order::Order {
+impl ::topology_codec::Event for crate::json::sale::Sale {
     const CONTRACTS: &'static [::topology_codec::Contract] = &[
         ::topology_codec::Contract {
             format: ::topology_codec::SchemaFormat::Json,
-            name: "Order",
-            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"Order\",\n  \"description\": \"The columns of the table `orders` that the processor uses.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"customer\": { \"type\": \"string\" },\n    \"status\": { \"type\": \"string\" },\n    \"cents\": { \"type\": \"integer\" }\n  },\n  \"required\": [\"customer\", \"status\", \"cents\"]\n}\n",
+            name: "Sale",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"Sale\",\n  \"description\": \"A paid order, with the country of its customer.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"country\": { \"type\": \"string\" },\n    \"amount\": { \"type\": \"string\", \"x-topology-type\": \"decimal\", \"x-topology-scale\": 2 }\n  },\n  \"required\": [\"country\", \"amount\"]\n}\n",
             refers_to: &[],
             references: &[],
             indexes: &[],
@@ -27,7 +27,7 @@ impl ::topology_codec::Event for crate::json::order::Order {
     }
 }
 
-impl ::topology_codec::Viewable for crate::json::order::Order {
+impl ::topology_codec::Viewable for crate::json::sale::Sale {
     type View<'a> = Self;
 
     fn view(
@@ -43,7 +43,7 @@ impl ::topology_codec::Event for crate::json::total::Total {
         ::topology_codec::Contract {
             format: ::topology_codec::SchemaFormat::Json,
             name: "Total",
-            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"Total\",\n  \"description\": \"The paid orders of one customer.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"orders\": { \"type\": \"integer\" },\n    \"cents\": { \"type\": \"integer\" }\n  },\n  \"required\": [\"orders\", \"cents\"]\n}\n",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"Total\",\n  \"description\": \"The paid orders of one country.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"orders\": { \"type\": \"integer\" },\n    \"amount\": { \"type\": \"string\", \"x-topology-type\": \"decimal\", \"x-topology-scale\": 2 }\n  },\n  \"required\": [\"orders\", \"amount\"]\n}\n",
             refers_to: &[],
             references: &[],
             indexes: &[],
@@ -64,6 +64,162 @@ impl ::topology_codec::Event for crate::json::total::Total {
 }
 
 impl ::topology_codec::Viewable for crate::json::total::Total {
+    type View<'a> = Self;
+
+    fn view(
+        contract: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::Event::read(contract, bytes)
+    }
+}
+
+impl<T0: Into<i64>> From<T0> for crate::json::public_customers_key::DbCustomersKey {
+    fn from(value: T0) -> Self {
+        Self { id: value.into() }
+    }
+}
+
+impl ::topology_codec::Event for crate::json::public_customers_key::DbCustomersKey {
+    const CONTRACTS: &'static [::topology_codec::Contract] = &[
+        ::topology_codec::Contract {
+            format: ::topology_codec::SchemaFormat::Json,
+            name: "DbCustomersKey",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"DbCustomersKey\",\n  \"description\": \"The primary key of the table `public.customers`.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"id\": {\n      \"type\": \"integer\",\n      \"x-connect-type\": \"int64\"\n    }\n  },\n  \"required\": [\n    \"id\"\n  ],\n  \"additionalProperties\": false\n}\n",
+            refers_to: &[],
+            references: &[],
+            indexes: &[],
+            definition: r#""#,
+        },
+    ];
+
+    fn write(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::serde_json::to_writer(out, self).expect("the schema's types are JSON");
+    }
+
+    fn read(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        crate::reading::read(bytes).map_err(::topology_codec::ReadError::json)
+    }
+}
+
+impl ::topology_codec::Viewable for crate::json::public_customers_key::DbCustomersKey {
+    type View<'a> = Self;
+
+    fn view(
+        contract: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::Event::read(contract, bytes)
+    }
+}
+
+impl ::topology_codec::Event for crate::json::public_customers::DbCustomers {
+    const CONTRACTS: &'static [::topology_codec::Contract] = &[
+        ::topology_codec::Contract {
+            format: ::topology_codec::SchemaFormat::Json,
+            name: "DbCustomers",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"DbCustomers\",\n  \"description\": \"A row of the table `public.customers`.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"id\": {\n      \"type\": \"integer\",\n      \"x-connect-type\": \"int64\"\n    },\n    \"country\": {\n      \"type\": \"string\"\n    }\n  },\n  \"required\": [\n    \"id\",\n    \"country\"\n  ],\n  \"additionalProperties\": false\n}\n",
+            refers_to: &[],
+            references: &[],
+            indexes: &[],
+            definition: r#""#,
+        },
+    ];
+
+    fn write(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::serde_json::to_writer(out, self).expect("the schema's types are JSON");
+    }
+
+    fn read(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        crate::reading::read(bytes).map_err(::topology_codec::ReadError::json)
+    }
+}
+
+impl ::topology_codec::Viewable for crate::json::public_customers::DbCustomers {
+    type View<'a> = Self;
+
+    fn view(
+        contract: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::Event::read(contract, bytes)
+    }
+}
+
+impl<T0: Into<i64>> From<T0> for crate::json::public_orders_key::DbOrdersKey {
+    fn from(value: T0) -> Self {
+        Self { id: value.into() }
+    }
+}
+
+impl ::topology_codec::Event for crate::json::public_orders_key::DbOrdersKey {
+    const CONTRACTS: &'static [::topology_codec::Contract] = &[
+        ::topology_codec::Contract {
+            format: ::topology_codec::SchemaFormat::Json,
+            name: "DbOrdersKey",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"DbOrdersKey\",\n  \"description\": \"The primary key of the table `public.orders`.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"id\": {\n      \"type\": \"integer\",\n      \"x-connect-type\": \"int64\"\n    }\n  },\n  \"required\": [\n    \"id\"\n  ],\n  \"additionalProperties\": false\n}\n",
+            refers_to: &[],
+            references: &[],
+            indexes: &[],
+            definition: r#""#,
+        },
+    ];
+
+    fn write(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::serde_json::to_writer(out, self).expect("the schema's types are JSON");
+    }
+
+    fn read(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        crate::reading::read(bytes).map_err(::topology_codec::ReadError::json)
+    }
+}
+
+impl ::topology_codec::Viewable for crate::json::public_orders_key::DbOrdersKey {
+    type View<'a> = Self;
+
+    fn view(
+        contract: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::Event::read(contract, bytes)
+    }
+}
+
+impl ::topology_codec::Event for crate::json::public_orders::DbOrders {
+    const CONTRACTS: &'static [::topology_codec::Contract] = &[
+        ::topology_codec::Contract {
+            format: ::topology_codec::SchemaFormat::Json,
+            name: "DbOrders",
+            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"DbOrders\",\n  \"description\": \"A row of the table `public.orders`.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"id\": {\n      \"type\": \"integer\",\n      \"x-connect-type\": \"int64\"\n    },\n    \"customer_id\": {\n      \"type\": \"integer\",\n      \"x-connect-type\": \"int64\"\n    },\n    \"status\": {\n      \"type\": \"string\"\n    },\n    \"amount\": {\n      \"type\": \"string\",\n      \"x-topology-type\": \"decimal\",\n      \"x-topology-scale\": 2\n    }\n  },\n  \"required\": [\n    \"id\",\n    \"customer_id\",\n    \"status\",\n    \"amount\"\n  ],\n  \"additionalProperties\": false\n}\n",
+            refers_to: &[],
+            references: &[],
+            indexes: &[],
+            definition: r#""#,
+        },
+    ];
+
+    fn write(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::serde_json::to_writer(out, self).expect("the schema's types are JSON");
+    }
+
+    fn read(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        crate::reading::read(bytes).map_err(::topology_codec::ReadError::json)
+    }
+}
+
+impl ::topology_codec::Viewable for crate::json::public_orders::DbOrders {
     type View<'a> = Self;
 
     fn view(

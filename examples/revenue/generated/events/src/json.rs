@@ -5,7 +5,15 @@
 #[doc(no_inline)]
 pub use ::serde_json;
 
-/// The types of `order`.
-pub mod order;
+/// The types of `public_customers`.
+pub mod public_customers;
+/// The types of `public_customers_key`.
+pub mod public_customers_key;
+/// The types of `public_orders`.
+pub mod public_orders;
+/// The types of `public_orders_key`.
+pub mod public_orders_key;
+/// The types of `sale`.
+pub mod sale;
 /// The types of `total`.
 pub mod total;

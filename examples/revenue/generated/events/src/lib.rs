@@ -33,7 +33,11 @@ pub mod json;
 mod reading;
 mod contracts;
 
-pub use crate::json::order::Order;
+pub use crate::json::public_customers::DbCustomers;
+pub use crate::json::public_customers_key::DbCustomersKey;
+pub use crate::json::public_orders::DbOrders;
+pub use crate::json::public_orders_key::DbOrdersKey;
+pub use crate::json::sale::Sale;
 pub use crate::json::total::Total;
 
 #[allow(

@@ -15,27 +15,56 @@
 use crate::events::*;
 
 /// The filter of stage `paid`.
-pub(crate) fn stage_paid(key: i64, event: &Order) -> bool {
+pub(crate) fn stage_paid(key: &DbOrdersKey, event: &DbOrders) -> bool {
     let status = event.status.as_str();
     status == "paid"
 }
 
-/// The key of stage `by-customer`.
-pub(crate) fn stage_by_customer(
-    key: i64,
-    event: &Order,
-) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+/// The join key of stage `sales`.
+pub(crate) fn stage_sales_on(
+    key: &DbOrdersKey,
+    event: &DbOrders,
+) -> ::topology_runtime::nullable::Nullable<impl Into<DbCustomersKey>> {
     use ::topology_runtime::nullable::NotNull as _;
-    let customer = event.customer.as_str();
-    ::topology_runtime::nullable::Evaluated(customer).nullable()
+    let customer_id = event.customer_id;
+    ::topology_runtime::nullable::Evaluated(customer_id).nullable()
 }
 
-/// The field `cents` of stage `totals`.
-pub(crate) fn stage_totals_cents(
-    key: &str,
-    event: &Order,
-) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+/// The field `country` of stage `sales`.
+pub(crate) fn stage_sales_country(
+    key: &DbOrdersKey,
+    event: &DbOrders,
+    other: &DbCustomers,
+) -> impl Into<String> {
+    other.country.clone()
+}
+
+/// The field `amount` of stage `sales`.
+pub(crate) fn stage_sales_amount(
+    key: &DbOrdersKey,
+    event: &DbOrders,
+    other: &DbCustomers,
+) -> ::topology_runtime::codec::Decimal<2> {
+    let amount = event.amount;
+    amount
+}
+
+/// The key of stage `by-country`.
+pub(crate) fn stage_by_country(
+    key: &DbOrdersKey,
+    event: &Sale,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
-    let cents = event.cents;
-    ::topology_runtime::nullable::Evaluated(cents).nullable()
+    let country = event.country.as_str();
+    ::topology_runtime::nullable::Evaluated(country).nullable()
+}
+
+/// The field `amount` of stage `totals`.
+pub(crate) fn stage_totals_amount(
+    key: &str,
+    event: &Sale,
+) -> ::topology_runtime::nullable::Nullable<impl Into<Decimal<2>>> {
+    use ::topology_runtime::nullable::NotNull as _;
+    let amount = event.amount;
+    ::topology_runtime::nullable::Evaluated(amount).nullable()
 }

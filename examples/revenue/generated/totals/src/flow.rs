@@ -14,8 +14,8 @@ use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `orders`: stores the latest value of `db.public.orders` per key.
 pub(crate) fn stage_orders(
-    key: &i64,
-    event: &Option<events::Order>,
+    key: &events::DbOrdersKey,
+    event: &Option<events::DbOrders>,
     state: &mut state::OrdersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -31,58 +31,201 @@ pub(crate) fn stage_orders(
     stage_paid(key, &change, state, output)
 }
 
-/// Stage `paid`: forwards the records for which `status == "paid"` is true.
-fn stage_paid(
-    key: &i64,
-    change: &stream::Change<stream::Whole<events::Order>>,
-    state: &mut state::OrdersState,
+/// Stage `customers`: stores the latest value of `db.public.customers` per key.
+pub(crate) fn stage_customers(
+    key: &events::DbCustomersKey,
+    event: &Option<events::DbCustomers>,
+    state: &mut state::CustomersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
+    let event = event.as_ref();
     output.count(1);
-    let Some(change) = change
-        .then(|event| {
-            let row = event;
-            let event = &event.0;
-            expressions::stage_paid(*key, event).then(|| row.clone())
-        }) else { return Ok(()) };
-    stage_by_customer(key, &change, state, output)
+    let change = state
+        .stage_customers
+        .change(
+            key,
+            output.time(),
+            event.map(|event| topology_runtime::stream::Whole(event.clone())),
+        );
+    stage_sales_other(key, &change, state, output)
 }
 
-/// Stage `by-customer`: sets the key to `customer`.
-fn stage_by_customer(
-    key: &i64,
-    change: &stream::Change<stream::Whole<events::Order>>,
+/// Stage `paid`: forwards the records for which `status == "paid"` is true.
+fn stage_paid(
+    key: &events::DbOrdersKey,
+    change: &stream::Change<stream::Whole<events::DbOrders>>,
     state: &mut state::OrdersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
+    let Some(change) = change
+        .then(|event| {
+            let row = event;
+            let event = &event.0;
+            expressions::stage_paid(key, event).then(|| row.clone())
+        }) else { return Ok(()) };
+    stage_sales(key, &change, state, output)
+}
+
+/// Stage `sales`: subscribes to the row that a foreign key refers to.
+fn stage_sales(
+    key: &events::DbOrdersKey,
+    change: &stream::Change<stream::Whole<events::DbOrders>>,
+    state: &mut state::OrdersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    output.count(3);
+    let mut awaits_answer = false;
+    for (other, question) in stream::operator::foreign_key_join::ask::<
+        format::PlainKey<events::DbOrdersKey>,
+        _,
+        _,
+    >(
+        key,
+        change,
+        stream::Join::Left,
+        |event| {
+            let event = &event.0;
+            expressions::stage_sales_on(key, event)
+                .into_option()
+                .map(Into::<events::DbCustomersKey>::into)
+        },
+    ) {
+        awaits_answer |= question.subscribes();
+        output.send(&state::STAGE_SALES_QUESTIONS, &other, &question)?;
+    }
+    if awaits_answer {
+        return Ok(());
+    }
+    if change.new.is_some() {
+        output.dropped("sales", topology_runtime::DropReason::NullJoinKey);
+    }
+    let row = change
+        .new
+        .as_ref()
+        .and_then(|event| stage_sales_pair(key, Some(event), None));
+    let change = state.stage_sales.change(key, output.time(), row);
+    if change.old.is_none() && change.new.is_none() {
+        return Ok(());
+    }
+    stage_by_country(key, &change, state, output)
+}
+
+/// Stage `sales`: responds to a subscription.
+pub(crate) fn stage_sales_questions(
+    key: &events::DbCustomersKey,
+    question: &stream::operator::foreign_key_join::Subscription,
+    state: &mut state::CustomersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stage_customers_row(key, i64::MAX, state);
+    let row = row.as_ref().map(|(row, time)| (row, *time));
+    let Some((by, answer, time)) = state
+        .stage_sales_references
+        .ask(key, question, output.time(), row) else {
+        return Ok(());
+    };
+    output.at(time, |output| output.send(&state::STAGE_SALES_ANSWERS, &by, &answer))
+}
+
+/// Stage `sales`: sends a changed row to all its subscribers.
+fn stage_sales_other(
+    key: &events::DbCustomersKey,
+    change: &stream::Change<stream::Whole<events::DbCustomers>>,
+    state: &mut state::CustomersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    for (by, answer) in state.stage_sales_references.answers(key, change.new.as_ref()) {
+        output.send(&state::STAGE_SALES_ANSWERS, &by, &answer)?;
+    }
+    Ok(())
+}
+
+/// Stage `sales`: joins a row with the row that its foreign key refers to.
+pub(crate) fn stage_sales_answers(
+    key: &events::DbOrdersKey,
+    answer: &stream::operator::foreign_key_join::SubscriptionResponse<
+        stream::Whole<events::DbCustomers>,
+    >,
+    state: &mut state::OrdersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let row = stage_paid_row(key, i64::MAX, state);
+    let row = row
+        .filter(|(event, _)| {
+            answer
+                .applies_to::<
+                    format::PlainKey<events::DbCustomersKey>,
+                    _,
+                >(
+                    event,
+                    |event| {
+                        let event = &event.0;
+                        expressions::stage_sales_on(key, event)
+                            .into_option()
+                            .map(Into::<events::DbCustomersKey>::into)
+                    },
+                )
+        });
+    let Some((event, time)) = row else { return Ok(()) };
+    let row = stage_sales_pair(key, Some(&event), answer.row.as_ref());
+    let change = state.stage_sales.change(key, time.max(output.time()), row);
+    if change.old.is_none() && change.new.is_none() {
+        return Ok(());
+    }
+    output.at(change.time, |output| { stage_by_country(key, &change, state, output) })
+}
+
+/// Stage `sales`: builds the joined row.
+fn stage_sales_pair(
+    key: &events::DbOrdersKey,
+    event: Option<&stream::Whole<events::DbOrders>>,
+    other: Option<&stream::Whole<events::DbCustomers>>,
+) -> Option<stream::Whole<events::Sale>> {
+    let (event, other) = (event.map(|whole| &whole.0)?, other.map(|whole| &whole.0)?);
+    Some(
+        stream::Whole(events::Sale {
+            country: expressions::stage_sales_country(key, event, other).into(),
+            amount: expressions::stage_sales_amount(key, event, other),
+        }),
+    )
+}
+
+/// Stage `by-country`: sets the key to `country`.
+fn stage_by_country(
+    key: &events::DbOrdersKey,
+    change: &stream::Change<stream::Whole<events::Sale>>,
+    state: &mut state::OrdersState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    output.count(4);
     change
         .clone()
         .by(|event| {
             let event = &event.0;
-            expressions::stage_by_customer(*key, event)
+            expressions::stage_by_country(key, event)
                 .into_option()
                 .map(|key| key.to_string())
         })
         .try_for_each(|(group, change)| {
             let Some(group) = group else {
                 if change.new.is_some() {
-                    output.dropped("by-customer", topology_runtime::DropReason::NullKey);
+                    output.dropped("by-country", topology_runtime::DropReason::NullKey);
                 }
                 return Ok(());
             };
-            output.send(&state::STAGE_BY_CUSTOMER, &group, &change)
+            output.send(&state::STAGE_BY_COUNTRY, &group, &change)
         })
 }
 
 /// Stage `totals`: retracts the old version of a row from the result of its key, and adds the new version.
 fn stage_totals(
     key: &str,
-    change: &stream::Change<stream::Whole<events::Order>>,
+    change: &stream::Change<stream::Whole<events::Sale>>,
     state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    output.count(3);
+    output.count(5);
     let time = output.time();
     let updated = state
         .stage_totals
@@ -91,18 +234,18 @@ fn stage_totals(
             time,
             change,
             |kept| {
-                kept.cents.make_retractable();
+                kept.amount.make_retractable();
                 if let Some(event) = &change.old {
                     let event = &event.0;
                     kept.orders.remove();
-                    expressions::stage_totals_cents(key, event)
-                        .unless_null(|value| kept.cents.remove(value));
+                    expressions::stage_totals_amount(key, event)
+                        .unless_null(|value| kept.amount.remove(value));
                 }
                 if let Some(event) = &change.new {
                     let event = &event.0;
                     kept.orders.add();
-                    expressions::stage_totals_cents(key, event)
-                        .unless_null(|value| kept.cents.add(value));
+                    expressions::stage_totals_amount(key, event)
+                        .unless_null(|value| kept.amount.add(value));
                 }
             },
         );
@@ -114,8 +257,8 @@ fn stage_totals(
                 .previous()
                 .filter(|kept| {
                     kept
-                        .cents
-                        .check("the sum in field `cents` of stage `totals`")
+                        .amount
+                        .check("the sum in field `amount` of stage `totals`")
                         .is_ok()
                 })
                 .map(|kept| stream::Whole(stage_totals_made(key, kept))),
@@ -137,8 +280,8 @@ fn stage_totals(
     }
     let (new, previous) = (
         if kept
-            .cents
-            .check("the sum in field `cents` of stage `totals`")
+            .amount
+            .check("the sum in field `amount` of stage `totals`")
             .inspect_err(|error| {
                 error.log();
                 output.dropped("totals", topology_runtime::DropReason::OutOfRange);
@@ -155,7 +298,7 @@ fn stage_totals(
         new,
         old: previous
             .filter(|kept| {
-                kept.cents.check("the sum in field `cents` of stage `totals`").is_ok()
+                kept.amount.check("the sum in field `amount` of stage `totals`").is_ok()
             })
             .map(|kept| stream::Whole(stage_totals_made(key, kept))),
         time,
@@ -180,7 +323,7 @@ fn stage_totals(
 pub(crate) fn stage_totals_made(key: &str, kept: &state::TotalsKept) -> events::Total {
     events::Total {
         orders: kept.orders.value(),
-        cents: kept.cents.value(),
+        amount: kept.amount.value(),
     }
 }
 
@@ -191,7 +334,7 @@ fn stage_out(
     state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    output.count(4);
+    output.count(6);
     const VALUES: Topic<format::Utf8, format::PlainJson<events::Total>> = Topic::new(
         topics::TOTALS.name(),
     );
@@ -204,28 +347,72 @@ fn stage_out(
     }
 }
 
-/// Receives the records of stage `by-customer` after repartitioning by key.
-pub(crate) fn stage_by_customer_again(
+/// Stage `orders`: looks up the row of a key and its timestamp.
+fn stage_orders_row(
+    key: &events::DbOrdersKey,
+    time: i64,
+    state: &mut state::OrdersState,
+) -> Option<(stream::Whole<events::DbOrders>, i64)> {
+    state.stage_orders.row(key).map(|(row, time)| (row.clone(), time))
+}
+
+/// Stage `customers`: looks up the row of a key and its timestamp.
+fn stage_customers_row(
+    key: &events::DbCustomersKey,
+    time: i64,
+    state: &mut state::CustomersState,
+) -> Option<(stream::Whole<events::DbCustomers>, i64)> {
+    state.stage_customers.row(key).map(|(row, time)| (row.clone(), time))
+}
+
+/// Stage `paid`: looks up the row of a key and its timestamp.
+fn stage_paid_row(
+    key: &events::DbOrdersKey,
+    time: i64,
+    state: &mut state::OrdersState,
+) -> Option<(stream::Whole<events::DbOrders>, i64)> {
+    let (row, time) = stage_orders_row(key, time, state)?;
+    let event = &row;
+    let row = {
+        let row = event;
+        let event = &event.0;
+        expressions::stage_paid(key, event).then(|| row.clone())
+    }?;
+    Some((row, time))
+}
+
+/// Receives the records of stage `by-country` after repartitioning by key.
+pub(crate) fn stage_by_country_again(
     key: &str,
-    change: &stream::Change<stream::Whole<events::Order>>,
+    change: &stream::Change<stream::Whole<events::Sale>>,
     state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     stage_totals(key, change, state, output)
 }
 
-/// Passes a stored row of stage `orders` to stage `paid`, in a migration.
-pub(crate) fn derive_stage_paid(
+/// Passes a stored row of stage `totals` to stage `out`, in a migration.
+pub(crate) fn derive_stage_out(
     key: &[u8],
-    state: &mut state::OrdersState,
+    state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let row = stream::stored_row(
-        &state.stage_orders,
+        &state.stage_totals,
         key,
-        |key, kept| Some(kept.clone()),
+        |key, kept| {
+            (kept.amount.check("the sum in field `amount` of stage `totals`").is_ok())
+                .then(|| stream::Whole(stage_totals_made(key, kept)))
+        },
     )?;
     let Some((key, change)) = row else { return Ok(()) };
-    let key = &key;
-    output.at(change.time, |output| { stage_paid(key, &change, state, output) })
+    let key = key.as_str();
+    output
+        .at(
+            change.time,
+            |output| {
+                let event = change.new.as_ref().map(|whole| &whole.0);
+                stage_out(key, event, state, output)
+            },
+        )
 }

@@ -2,7 +2,7 @@
 
 //! The service `totals` of `revenue`.
 //!
-//! Counts and sums the paid orders of each customer.
+//! Counts and sums the paid orders of each country.
 //!
 //! Its logic is the flow in the manifest. Call [`run`] to start it.
 #![forbid(unsafe_code)]
@@ -33,11 +33,16 @@ const FLOW_RECORD: &[&str] = &[
     "service totals",
     "group revenue-totals",
     "start earliest",
+    "source db.public.customers",
     "source db.public.orders",
     "sink totals",
+    "changelog revenue-totals-customers-changelog",
     "changelog revenue-totals-orders-changelog",
+    "changelog revenue-totals-sales-changelog",
+    "changelog revenue-totals-sales-references-changelog",
     "changelog revenue-totals-totals-changelog",
     "holder totals the rows of stage `totals`",
+    "link db.public.customers totals earliest revenue-totals",
     "link db.public.orders totals earliest revenue-totals",
 ];
 
@@ -61,22 +66,33 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
+            topology_runtime::stream::SubTopology::<state::CustomersState>::new()
+                .input(
+                    topics::DB_PUBLIC_CUSTOMERS.with_exact_keys(),
+                    flow::stage_customers,
+                )
+                .input(state::STAGE_SALES_QUESTIONS, flow::stage_sales_questions),
+        )
+        .part(
             topology_runtime::stream::SubTopology::<state::OrdersState>::new()
-                .input(topics::DB_PUBLIC_ORDERS, flow::stage_orders),
+                .input(topics::DB_PUBLIC_ORDERS.with_exact_keys(), flow::stage_orders)
+                .input(state::STAGE_SALES_ANSWERS, flow::stage_sales_answers),
         )
         .part(
             topology_runtime::stream::SubTopology::<state::TotalsState>::new()
-                .input(state::STAGE_BY_CUSTOMER, flow::stage_by_customer_again),
+                .input(state::STAGE_BY_COUNTRY, flow::stage_by_country_again),
         )
         .derivable(
-            "revenue-totals-orders-changelog",
-            &[("totals", "revenue-totals-totals-changelog"), ("out", "totals")],
-            flow::derive_stage_paid,
+            "revenue-totals-totals-changelog",
+            &[("out", "totals")],
+            flow::derive_stage_out,
         )
         .replay_scope(&["totals"], &[])
         .holds_back(&[("totals", "the rows of stage `totals`")])
         .flow_record(FLOW_RECORD)
-        .stages(&["orders", "paid", "by-customer", "totals", "out"])
+        .stages(&["orders", "customers", "paid", "sales", "by-country", "totals", "out"])
         .sink(topics::TOTALS)
-        .repartition(state::STAGE_BY_CUSTOMER)
+        .repartition(state::STAGE_SALES_QUESTIONS)
+        .repartition(state::STAGE_SALES_ANSWERS)
+        .repartition(state::STAGE_BY_COUNTRY)
 }

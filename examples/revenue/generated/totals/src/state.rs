@@ -12,23 +12,38 @@ use topology_runtime::codec::{Cursor, Decode, DecodeError, Encode};
 use topology_runtime::stream::aggregate;
 use topology_runtime::{format, stream};
 
-/// The repartition topic of stage `by-customer`.
-pub(crate) const STAGE_BY_CUSTOMER: topology_runtime::Topic<
+/// The subscription topic of the foreign-key join in stage `sales`.
+pub(crate) const STAGE_SALES_QUESTIONS: topology_runtime::Topic<
+    format::PlainKey<events::DbCustomersKey>,
+    format::Plain<stream::operator::foreign_key_join::Subscription>,
+> = topology_runtime::Topic::new("revenue-totals-sales-questions");
+
+/// The response topic of the foreign-key join in stage `sales`.
+pub(crate) const STAGE_SALES_ANSWERS: topology_runtime::Topic<
+    format::PlainKey<events::DbOrdersKey>,
+    format::Responses<
+        format::Json<events::DbCustomers>,
+        stream::Whole<events::DbCustomers>,
+    >,
+> = topology_runtime::Topic::new("revenue-totals-sales-answers");
+
+/// The repartition topic of stage `by-country`.
+pub(crate) const STAGE_BY_COUNTRY: topology_runtime::Topic<
     format::Utf8,
-    format::TableChanges<format::Json<events::Order>, stream::Whole<events::Order>>,
-> = topology_runtime::Topic::new("revenue-totals-by-customer-repartition");
+    format::TableChanges<format::Json<events::Sale>, stream::Whole<events::Sale>>,
+> = topology_runtime::Topic::new("revenue-totals-by-country-repartition");
 
 /// The per-key accumulator of stage `totals`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TotalsKept {
     pub(crate) orders: aggregate::Count,
-    pub(crate) cents: aggregate::Sum<i64>,
+    pub(crate) amount: aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
 }
 
 impl Encode for TotalsKept {
     fn encode(&self, out: &mut Vec<u8>) {
         self.orders.encode(out);
-        self.cents.encode(out);
+        self.amount.encode(out);
     }
 }
 
@@ -36,21 +51,87 @@ impl Decode for TotalsKept {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         Ok(Self {
             orders: Decode::decode(cursor)?,
-            cents: Decode::decode(cursor)?,
+            amount: Decode::decode(cursor)?,
         })
+    }
+}
+
+/// The per-partition state of the sub-topology that starts at `customers`.
+#[derive(Debug)]
+pub(crate) struct CustomersState {
+    pub(crate) stage_customers: stream::Table<
+        format::PlainKey<events::DbCustomersKey>,
+        stream::Whole<events::DbCustomers>,
+    >,
+    pub(crate) stage_sales_references: stream::ForeignKeyIndex<
+        format::PlainKey<events::DbCustomersKey>,
+        format::PlainKey<events::DbOrdersKey>,
+    >,
+}
+
+impl stream::State for CustomersState {
+    fn new() -> Self {
+        Self {
+            stage_customers: stream::Table::new(1959117432),
+            stage_sales_references: stream::ForeignKeyIndex::new(994480059),
+        }
+    }
+
+    fn schemas() -> Vec<stream::StoreSchema> {
+        Vec::from([
+            stream::StoreSchema::new(
+                    "revenue-totals-customers-changelog",
+                    6640594229918023486,
+                    1959117432,
+                    stream::Layout::Table,
+                )
+                .whole::<events::DbCustomers>()
+                .retracted(),
+        ])
+    }
+
+    fn identities() -> Vec<stream::StoreIdentity> {
+        Vec::from([
+            stream::StoreIdentity::new(
+                "revenue-totals-customers-changelog",
+                r#"{"stage":"customers","properties":{"its key type":"plain id: \"integer\" null null;","its operation":"table schema"},"dependencies":{"rows of sales":{"kind":"deletions","stage":"sales","digests":["04413fddce883a36"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["customers","35a5f228cb975908"],["sales","04413fddce883a36"]]},"topic":{"kind":"topic","stage":"customers","digests":["db.public.customers"]}}}"#,
+            ),
+        ])
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
+        see("revenue-totals-customers-changelog", &mut self.stage_customers);
+        see(
+            "revenue-totals-sales-references-changelog",
+            &mut self.stage_sales_references,
+        );
+    }
+
+    fn show(&self, query: &mut stream::Query) {
+        query
+            .stage("customers", &self.stage_customers)
+            .gives::<format::Json<events::DbCustomers>>(|_, (), row| row.0.clone());
     }
 }
 
 /// The per-partition state of the sub-topology that starts at `orders`.
 #[derive(Debug)]
 pub(crate) struct OrdersState {
-    pub(crate) stage_orders: stream::Table<format::Long, stream::Whole<events::Order>>,
+    pub(crate) stage_orders: stream::Table<
+        format::PlainKey<events::DbOrdersKey>,
+        stream::Whole<events::DbOrders>,
+    >,
+    pub(crate) stage_sales: stream::Table<
+        format::PlainKey<events::DbOrdersKey>,
+        stream::Whole<events::Sale>,
+    >,
 }
 
 impl stream::State for OrdersState {
     fn new() -> Self {
         Self {
-            stage_orders: stream::Table::new(4069050920),
+            stage_orders: stream::Table::new(1446878574),
+            stage_sales: stream::Table::new(4217679618),
         }
     }
 
@@ -58,11 +139,19 @@ impl stream::State for OrdersState {
         Vec::from([
             stream::StoreSchema::new(
                     "revenue-totals-orders-changelog",
-                    2036287754976251912,
-                    4069050920,
+                    8745613736847481373,
+                    1446878574,
                     stream::Layout::Table,
                 )
-                .whole::<events::Order>()
+                .whole::<events::DbOrders>()
+                .retracted(),
+            stream::StoreSchema::new(
+                    "revenue-totals-sales-changelog",
+                    2539247329082930004,
+                    4217679618,
+                    stream::Layout::Table,
+                )
+                .whole::<events::Sale>()
                 .retracted(),
         ])
     }
@@ -71,19 +160,27 @@ impl stream::State for OrdersState {
         Vec::from([
             stream::StoreIdentity::new(
                 "revenue-totals-orders-changelog",
-                r#"{"stage":"orders","properties":{"its key type":"Long","its operation":"table schema"},"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["retractions of totals",""]]},"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"topic":{"kind":"topic","stage":"orders","digests":["db.public.orders"]}}}"#,
+                r#"{"stage":"orders","properties":{"its key type":"plain id: \"integer\" null null;","its operation":"table schema","the logical type of `amount`":"`decimal` with scale 2"},"dependencies":{"rows of sales":{"kind":"deletions","stage":"sales","digests":["04413fddce883a36"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["customers","35a5f228cb975908"],["sales","04413fddce883a36"]]},"topic":{"kind":"topic","stage":"orders","digests":["db.public.orders"]}}}"#,
+            ),
+            stream::StoreIdentity::new(
+                "revenue-totals-sales-changelog",
+                r#"{"stage":"sales","properties":{"its key type":"plain id: \"integer\" null null;","its operation":"foreign-key join schema","the logical type of `amount`":"`decimal` with scale 2"},"dependencies":{"retractions of totals":{"kind":"retractions","stage":"totals","digests":["752d150fe6f5fe1f"],"steps":[["sales","d3f7dbd2c9529583"],["by-country","7871217c0e3f8666"],["totals","752d150fe6f5fe1f"]]},"rows of sales":{"kind":"deletions","stage":"sales","digests":["04413fddce883a36"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["customers","35a5f228cb975908"],["sales","04413fddce883a36"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["sales","a1b01c7843defcb7"]]}}}"#,
             ),
         ])
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("revenue-totals-orders-changelog", &mut self.stage_orders);
+        see("revenue-totals-sales-changelog", &mut self.stage_sales);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
             .stage("orders", &self.stage_orders)
-            .gives::<format::Json<events::Order>>(|_, (), row| row.0.clone());
+            .gives::<format::Json<events::DbOrders>>(|_, (), row| row.0.clone());
+        query
+            .stage("sales", &self.stage_sales)
+            .gives::<format::Json<events::Sale>>(|_, (), row| row.0.clone());
     }
 }
 
@@ -96,7 +193,7 @@ pub(crate) struct TotalsState {
 impl stream::State for TotalsState {
     fn new() -> Self {
         Self {
-            stage_totals: stream::Table::new(3547027761),
+            stage_totals: stream::Table::new(2738125783),
         }
     }
 
@@ -104,8 +201,8 @@ impl stream::State for TotalsState {
         Vec::from([
             stream::StoreSchema::new(
                     "revenue-totals-totals-changelog",
-                    16886538222464594730,
-                    3547027761,
+                    8877089353640289801,
+                    2738125783,
                     stream::Layout::Aggregation,
                 )
                 .aggregation(
@@ -114,9 +211,11 @@ impl stream::State for TotalsState {
                         stream::StoredFunction::fixed::<aggregate::Count>("count", "I64")
                             .with_accumulator::<aggregate::Count>(false),
                         stream::StoredFunction::fixed::<
-                            aggregate::Sum<i64>,
-                        >("sum", "I64")
-                            .with_accumulator::<aggregate::Sum<i64>>(false),
+                            aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
+                        >("sum", "Logical(Decimal { precision: 38, scale: 2 })")
+                            .with_accumulator::<
+                                aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
+                            >(false),
                     ],
                 ),
         ])
@@ -126,7 +225,7 @@ impl stream::State for TotalsState {
         Vec::from([
             stream::StoreIdentity::new(
                 "revenue-totals-totals-changelog",
-                r#"{"stage":"totals","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-customer`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"orders","format":"5314e190e1aee191","arguments":"d71cdf8edb44f106"},{"name":"cents","format":"6db7cc4d594267d1","arguments":"0a89149e35de065d"}],"dependencies":{"derived from":{"kind":"topic","stage":"","digests":[""],"steps":[["orders","orders"]]},"retractions of totals":{"kind":"retractions","stage":"totals","digests":["f345e4e4e8954098"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["by-customer","c56f7879b9f828db"],["totals","f345e4e4e8954098"]]},"sink totals":{"kind":"deletions","stage":"out","digests":["9a447ac594f9413b"],"steps":[["totals","9a447ac594f9413b"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["by-customer","35832b2394661518"]]}}}"#,
+                r#"{"stage":"totals","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-country`":"schema","whether its groups can become empty":"true"},"fields":[{"name":"orders","format":"5314e190e1aee191","arguments":"d71cdf8edb44f106"},{"name":"amount","format":"9e32d8c7adcc9945","arguments":"d3ed26da49324b8f"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink totals",""]]},"retractions of totals":{"kind":"retractions","stage":"totals","digests":["752d150fe6f5fe1f"],"steps":[["sales","d3f7dbd2c9529583"],["by-country","7871217c0e3f8666"],["totals","752d150fe6f5fe1f"]]},"sink totals":{"kind":"deletions","stage":"out","digests":["9a447ac594f9413b"],"steps":[["totals","9a447ac594f9413b"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["sales","a1b01c7843defcb7"],["by-country","ece96f5ca2762cb1"]]}}}"#,
             ),
         ])
     }

@@ -5,14 +5,20 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// The topic `db.public.orders`.
-pub const DB_PUBLIC_ORDERS: Topic<
-    format::Long,
-    format::Nullable<format::PlainJson<events::Order>>,
-> = Topic::new("db.public.orders");
-
 /// The topic `totals`.
 pub const TOTALS: Topic<
     format::Utf8,
     format::Nullable<format::PlainJson<events::Total>>,
 > = Topic::new("totals");
+
+/// The rows of table `public.customers`.
+pub const DB_PUBLIC_CUSTOMERS: Topic<
+    format::PlainKey<events::DbCustomersKey>,
+    format::Nullable<format::PlainJson<events::DbCustomers>>,
+> = Topic::new("db.public.customers");
+
+/// The rows of table `public.orders`.
+pub const DB_PUBLIC_ORDERS: Topic<
+    format::PlainKey<events::DbOrdersKey>,
+    format::Nullable<format::PlainJson<events::DbOrders>>,
+> = Topic::new("db.public.orders");

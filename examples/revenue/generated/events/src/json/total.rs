@@ -2,11 +2,11 @@
 
 //! The types of `total`.
 
-/// The paid orders of one customer.
+/// The paid orders of one country.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Total {
     pub orders: i64,
-    pub cents: i64,
+    pub amount: ::topology_codec::Decimal<2>,
 }
 
 impl<'de> ::serde::Deserialize<'de> for Total {
@@ -22,7 +22,7 @@ impl crate::reading::Object for Total {
         mut members: A,
     ) -> ::std::result::Result<Self, A::Error> {
         let mut orders = ::std::option::Option::None;
-        let mut cents = ::std::option::Option::None;
+        let mut amount = ::std::option::Option::None;
         while let ::std::option::Option::Some(key) = members
             .next_key::<crate::reading::Name<'_>>()?
         {
@@ -32,9 +32,12 @@ impl crate::reading::Object for Total {
                         members.next_value_seed(crate::reading::number::Signed)?,
                     );
                 }
-                "cents" => {
-                    cents = ::std::option::Option::Some(
-                        members.next_value_seed(crate::reading::number::Signed)?,
+                "amount" => {
+                    amount = ::std::option::Option::Some(
+                        members
+                            .next_value_seed(
+                                ::topology_codec::text::json_schema::string("amount"),
+                            )?,
                     );
                 }
                 _ => {
@@ -44,7 +47,7 @@ impl crate::reading::Object for Total {
         }
         ::std::result::Result::Ok(Self {
             orders: crate::reading::required("orders", orders)?,
-            cents: crate::reading::required("cents", cents)?,
+            amount: crate::reading::required("amount", amount)?,
         })
     }
 }
