@@ -10,8 +10,10 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::kafka::Kafka;
 use crate::process::ChildGuard;
-use crate::{poll, ports};
+use crate::registry::Registry;
+use crate::{binary, poll, ports};
 
 /// The configuration of one process in an export.
 #[derive(Clone, Debug, Default)]
@@ -110,6 +112,29 @@ impl Process {
     /// Starts a server that is not part of an export.
     pub fn spawn(command: &mut Command, port: u16) -> Self {
         Self::spawn_in(command, tempfile::tempdir().expect("a temporary directory can be created"), port)
+    }
+
+    /// Starts an instance of a service that `topology build` has built. It logs in as `user`, with the password `secret`.
+    pub fn instance(service: &str, user: &str, kafka: &Kafka, registry: &Registry) -> Self {
+        let [port] = ports::free();
+        let mut command = Command::new(Path::new(&binary::target()).join("debug").join(service));
+        command.env_clear().envs([
+            ("TOPOLOGY_BOOTSTRAP_SERVERS", kafka.sasl_addresses()[0].as_str()),
+            ("TOPOLOGY_SCHEMA_REGISTRY_URL", &registry.url),
+            ("TOPOLOGY_HTTP_LISTEN", &format!("127.0.0.1:{port}")),
+            ("TOPOLOGY_INSTANCE", &port.to_string()),
+            ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext"),
+            ("TOPOLOGY_SASL_MECHANISM", "PLAIN"),
+            ("TOPOLOGY_SASL_USERNAME", user),
+            ("TOPOLOGY_SASL_PASSWORD", "secret"),
+        ]);
+        Self::spawn(&mut command, port)
+    }
+
+    /// Waits until a service is ready.
+    #[track_caller]
+    pub fn wait_until_ready(&self) {
+        self.wait_for("/ready", "", |_| true);
     }
 
     fn spawn_in(command: &mut Command, root: TempDir, port: u16) -> Self {

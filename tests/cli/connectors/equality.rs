@@ -12,6 +12,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 use std::{fs, thread};
 
+use topology_tests::deployed::Process;
 use topology_tests::mariadb::MariaDb;
 use topology_tests::poll;
 use topology_tests::postgres::Postgres;
@@ -77,9 +78,7 @@ impl<'d> Scenario<'d> {
 
     fn follow_the_guide(mut self, rotation: &str) {
         let query = self.query;
-        self.step("the first snapshot", |deployment| {
-            deployment.run("apply --yes");
-        });
+        self.step("the first snapshot", |deployment| deployment.run("apply --yes"));
         self.tables.push("items");
         self.step("an added table", |deployment| {
             deployment.edit("tables: [shop.customers,", "tables: [shop.items, shop.customers,");
@@ -136,7 +135,7 @@ impl<'d> Scenario<'d> {
             }
             self.compare(TOTALS, "totals")
         });
-        println!("equal after {name}");
+        self.deployment.instances.iter().for_each(Process::wait_until_ready);
     }
 
     fn compare(&self, reference: &str, table: &str) -> Result<(), String> {

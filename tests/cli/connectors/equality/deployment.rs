@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
 use topology_tests::connect::Connect;
 use topology_tests::deployed::Process;
 use topology_tests::kafka::Kafka;
 use topology_tests::registry::Registry;
-use topology_tests::{binary, ports, project};
+use topology_tests::{binary, project};
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const SECRETS: &str = "secrets.properties";
@@ -17,7 +16,7 @@ const SECRETS: &str = "secrets.properties";
 pub(super) struct Deployment {
     pub(super) folder: PathBuf,
     variables: BTreeMap<&'static str, String>,
-    instances: Vec<Process>,
+    pub(super) instances: Vec<Process>,
     worker: Option<Connect>,
     registry: Registry,
     kafka: Kafka,
@@ -63,12 +62,10 @@ impl Deployment {
     }
 
     #[track_caller]
-    pub(super) fn run(&self, command: &str) -> String {
+    pub(super) fn run(&self, command: &str) {
         let variables: Vec<_> = self.variables.iter().map(|(name, value)| (*name, value.as_str())).collect();
         let outcome = binary::run_with(&self.folder, &command.split(' ').collect::<Vec<_>>(), &variables);
-        println!("$ topology {command}\n{}", outcome.transcript());
-        assert_eq!(outcome.code, 0, "{command}\n{}", self.log());
-        outcome.transcript()
+        assert_eq!(outcome.code, 0, "{}\n$ topology {command}\n{}", self.log(), outcome.transcript());
     }
 
     pub(super) fn kill_worker(&mut self) {
@@ -92,9 +89,7 @@ impl Deployment {
     pub(super) fn deploy_processor(&mut self) {
         self.run("build");
         let instances = vec![self.instance(), self.instance()];
-        for instance in &instances {
-            instance.wait_for("/ready", "", |_| true);
-        }
+        instances.iter().for_each(Process::wait_until_ready);
         self.instances = instances;
     }
 
@@ -103,18 +98,7 @@ impl Deployment {
     }
 
     fn instance(&self) -> Process {
-        let [port] = ports::free();
-        let mut command = Command::new(Path::new(&binary::target()).join("debug/tiers"));
-        command.env_clear().envs([
-            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.kafka.sasl_addresses()[0].as_str()),
-            ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url),
-            ("TOPOLOGY_HTTP_LISTEN", &format!("127.0.0.1:{port}")),
-            ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext"),
-            ("TOPOLOGY_SASL_MECHANISM", "PLAIN"),
-            ("TOPOLOGY_SASL_USERNAME", "mirror-tiers"),
-            ("TOPOLOGY_SASL_PASSWORD", "secret"),
-        ]);
-        Process::spawn(&mut command, port)
+        Process::instance("tiers", "mirror-tiers", &self.kafka, &self.registry)
     }
 }
 

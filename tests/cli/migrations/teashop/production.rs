@@ -1,8 +1,6 @@
 //! Deploys edits with `topology migrate` on Apache Kafka. Each processor has two instances and only its derived ACLs,
 //! and the sources lose their records before each edit.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions};
@@ -12,7 +10,7 @@ use topology_tests::admin::block_on;
 use topology_tests::deployed::Process;
 use topology_tests::kafka::Kafka;
 use topology_tests::registry::Registry;
-use topology_tests::{binary, ports, project};
+use topology_tests::{binary, project};
 
 use super::{Teashop, edits};
 
@@ -53,25 +51,14 @@ impl Production {
     fn deploy(&mut self, names: &[&'static str]) {
         let new: Vec<_> = names.iter().flat_map(|name| [*name; 2]).map(|name| (name, self.instance(name))).collect();
         for (_, instance) in &new {
-            instance.wait_for("/ready", "", |_| true);
+            instance.wait_until_ready();
         }
         self.instances.retain(|(name, _)| !names.contains(name));
         self.instances.extend(new);
     }
 
     fn instance(&self, name: &str) -> Process {
-        let [port] = ports::free();
-        let mut command = Command::new(Path::new(&binary::target()).join("debug").join(name));
-        command.env_clear().envs([
-            ("TOPOLOGY_BOOTSTRAP_SERVERS", self.kafka.sasl_addresses()[0].as_str()),
-            ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url),
-            ("TOPOLOGY_HTTP_LISTEN", &format!("127.0.0.1:{port}")),
-            ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext"),
-            ("TOPOLOGY_SASL_MECHANISM", "PLAIN"),
-            ("TOPOLOGY_SASL_USERNAME", &format!("teashop-{name}")),
-            ("TOPOLOGY_SASL_PASSWORD", "secret"),
-        ]);
-        Process::spawn(&mut command, port)
+        Process::instance(name, &format!("teashop-{name}"), &self.kafka, &self.registry)
     }
 
     fn log(&self) -> String {
@@ -129,5 +116,8 @@ fn ten_edits_keep_the_state_on_apache_kafka_with_derived_acls() {
         shop.run(&["build"]).expect_code(0);
         production.deploy(processors);
         shop.check(name, first_large.clone(), &|| production.log());
+        for (_, instance) in &production.instances {
+            instance.wait_until_ready();
+        }
     }
 }
