@@ -1,6 +1,6 @@
 //! What one source sees of its database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::json;
@@ -48,7 +48,7 @@ pub(crate) enum Server {
 }
 
 impl Catalog {
-    /// A hash that changes when the rows of a table can have changed without events; `None` if there is no such table.
+    /// A hash of a table's definition, followed by its files; `None` if there is no such table.
     ///
     /// It is stored, so a change of its input causes a snapshot of every table.
     pub fn fingerprint(&self, table: &str) -> Option<String> {
@@ -60,7 +60,14 @@ impl Catalog {
         let column = |it: &Column| json!([it.name, it.position, it.base, it.scale]);
         let columns = [self.source.key_columns(table), self.source.value_columns(table)];
         let columns = columns.map(|columns| columns.into_iter().map(column).collect::<Vec<_>>());
-        Some(hex(&Sha256::digest(json!([table.storage, membership, columns]).to_string())[..8]))
+        let hash = hex(&Sha256::digest(json!([membership, columns]).to_string())[..8]);
+        Some(format!("{hash} {}", table.storage))
+    }
+
+    /// Whether the rows of a table can have changed without events between two fingerprints. A new partition is no change.
+    pub fn has_changed(earlier: &str, later: &str) -> bool {
+        let words: BTreeSet<&str> = later.split(' ').collect();
+        !earlier.split(' ').all(|word| words.contains(word))
     }
 
     /// The state of the replication slot.
@@ -77,11 +84,6 @@ impl Catalog {
             Server::Postgres(replication) => replication.membership(&self.source, table).is_some(),
             Server::MySql(_) => true,
         }
-    }
-
-    /// The number of rows according to the server's statistics.
-    pub fn estimated_rows(&self, table: &str) -> Option<u64> {
-        self.database.tables.get(table)?.estimated_rows
     }
 
     /// Those tables of the source that exist.

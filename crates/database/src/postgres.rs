@@ -48,11 +48,11 @@ const WANTED: &str = "
 
 const TABLES: &str = "
     SELECT name, format('%I.%I', nspname, relname) AS quoted, quote_ident(nspname) AS namespace,
-        concat_ws(' ', w.oid, relfilenode, (
+        concat_ws(' ', 't' || w.oid, relfilenode, (
             SELECT string_agg(c.relfilenode::text, ' ' ORDER BY c.oid)
             FROM pg_partition_tree(w.oid) t JOIN pg_class c ON c.oid = t.relid
         )) AS storage,
-        reltuples::bigint AS estimated_rows, relkind = 'p' AS is_partitioned, relpersistence = 'p' AS is_logged,
+        relkind = 'p' AS is_partitioned, relpersistence = 'p' AS is_logged,
         pg_has_role(relowner, 'USAGE') AS is_owned, row_security_active(w.oid) AS hides_rows,
         relreplident = 'f' AS logs_rows,
         EXISTS (

@@ -10,9 +10,8 @@ pub(crate) struct Table {
     pub(crate) name: String,
     /// Its name in a statement.
     pub(crate) quoted: String,
-    /// Identifies its files, which a truncation replaces.
+    /// A word for each of its files, which a truncation replaces.
     pub(crate) storage: String,
-    pub(crate) estimated_rows: Option<u64>,
     pub(crate) columns: Vec<Column>,
     /// The result of the server's query for tables, for the requirements of that server.
     pub(crate) attributes: Row,
@@ -47,7 +46,6 @@ impl Table {
             name: row.text("name").to_owned(),
             quoted: row.text("quoted").to_owned(),
             storage: row.text("storage").to_owned(),
-            estimated_rows: row.number("estimated_rows"),
             columns: Vec::new(),
             attributes: row,
         };

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use database::internal::Catalog;
 use serde::{Deserialize, Serialize};
 
 use crate::client::cluster::Cluster;
@@ -123,7 +124,7 @@ impl TableIdentity {
         if self.topic_id != now.topic_id {
             return Some("its topic has been recreated");
         }
-        (self.fingerprint.as_ref()? != now.fingerprint.as_ref()?)
+        Catalog::has_changed(self.fingerprint.as_ref()?, now.fingerprint.as_ref()?)
             .then_some("it has been truncated, altered or recreated since its snapshot")
     }
 }
