@@ -48,7 +48,7 @@ pub(crate) enum Server {
 }
 
 impl Catalog {
-    /// A hash of a table's definition, followed by its files; `None` if there is no such table.
+    /// A hash of a table's definition, followed by its files and a hash of each enum value; `None` if there is no such table.
     ///
     /// It is stored, so a change of its input causes a snapshot of every table.
     pub fn fingerprint(&self, table: &str) -> Option<String> {
@@ -59,12 +59,19 @@ impl Catalog {
         };
         let column = |it: &Column| json!([it.name, it.position, it.base, it.scale]);
         let columns = [self.source.key_columns(table), self.source.value_columns(table)];
+        let mut words = vec![table.storage.clone()];
+        for it in columns.iter().flatten() {
+            let word = |label: &str| hex(&Sha256::digest(format!("{} {label}", it.name))[..4]);
+            words.extend(it.labels.split_terminator(',').map(word));
+        }
         let columns = columns.map(|columns| columns.into_iter().map(column).collect::<Vec<_>>());
         let hash = hex(&Sha256::digest(json!([membership, columns]).to_string())[..8]);
-        Some(format!("{hash} {}", table.storage))
+        Some(format!("{hash} {}", words.join(" ")))
     }
 
-    /// Whether the rows of a table can have changed without events between two fingerprints. A new partition is no change.
+    /// Whether the rows of a table can have changed without events between two fingerprints.
+    ///
+    /// A new partition or enum value is no change.
     pub fn has_changed(earlier: &str, later: &str) -> bool {
         let words: BTreeSet<&str> = later.split(' ').collect();
         !earlier.split(' ').all(|word| words.contains(word))

@@ -23,6 +23,7 @@ const TABLES: &str = "
 const COLUMNS: &str = "
     SELECT CONCAT(table_schema, '.', table_name) AS parent, column_name AS name, ordinal_position AS ordinal,
         column_type AS declared, data_type AS base, numeric_precision AS digits,
+        IF(data_type IN ('enum', 'set'), TRIM(TRAILING ')' FROM column_type), '') AS labels,
         COALESCE(numeric_scale, datetime_precision) AS scale, is_nullable = 'YES' AS nullable,
         privileges LIKE '%select%' AS readable, 1 AS replicated
     FROM information_schema.columns WHERE";

@@ -80,6 +80,8 @@ const COLUMNS: &str = ",
     SELECT w.name AS parent, attname AS name, attnum AS ordinal, format_type(atttypid, atttypmod)
             || repeat('[]', attndims - 1) AS declared,
         CASE WHEN typtype = 'e' THEN 'enum' WHEN typtype IN ('c', 'd') THEN 'other' ELSE typname END AS base,
+        (SELECT string_agg(concat(e.oid, ' ', quote_literal(enumlabel)), ',' ORDER BY e.oid) FROM pg_enum e WHERE enumtypid = t.oid)
+            AS labels,
         CASE typname WHEN 'numeric' THEN (modifier - 4) >> 16 ELSE modifier END AS digits,
         CASE WHEN typname = 'numeric' AND modifier >= 0 THEN greatest((((modifier - 4) & 2047) # 1024) - 1024, 0)
             WHEN typcategory = 'D' THEN modifier END AS scale,

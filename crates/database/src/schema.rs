@@ -14,6 +14,9 @@ use crate::finding::Finding;
 /// The keywords of a property that follow from its column, besides `type` and `items`. A refresh keeps all others.
 const DERIVED: [&str; 5] = ["x-topology-type", "x-topology-scale", "x-connect-type", "x-connect-name", "minimum"];
 
+/// Marks the property of a dropped column, which sinks omit.
+const DROPPED: &str = "x-topology-dropped";
+
 /// A part of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
@@ -28,6 +31,10 @@ pub enum Part {
 pub struct TableSchema {
     /// The JSON Schema.
     pub document: Value,
+    /// The columns that allow more digits than their decimals, and did not in the earlier schema.
+    pub wide_decimals: Vec<String>,
+    /// Whether a record can lack a value that the earlier schema requires.
+    pub loses_required: bool,
     part: Part,
 }
 
@@ -66,6 +73,7 @@ impl Catalog {
             required.extend((part == Part::Key || !column.is_nullable).then_some(&column.name));
             properties.insert(column.name.clone(), if column.is_nullable { nullable(schema) } else { schema });
         }
+        let wide_decimals = properties.keys().filter(|name| is_wide(&properties[*name])).cloned().collect();
         let document = json!({
             "$schema": "http://json-schema.org/draft-07/schema#",
             "title": title,
@@ -75,7 +83,7 @@ impl Catalog {
             "required": required,
             "additionalProperties": false,
         });
-        Ok(TableSchema { document, part })
+        Ok(TableSchema { document, wide_decimals, loses_required: false, part })
     }
 }
 
@@ -92,7 +100,7 @@ impl TableSchema {
         let mut properties = Map::new();
         if self.part == Part::Value {
             required.retain(|name| was_required.contains(name));
-            properties.extend(before.iter().map(|(name, schema)| (name.clone(), deprecated(schema.clone()))));
+            properties.extend(before.iter().map(|(name, schema)| (name.clone(), dropped(schema.clone()))));
         }
         properties.extend(columns.iter().map(|(name, schema)| (name.clone(), merged(before.get(name), schema))));
         let change = |(name, after): (&String, &Value)| {
@@ -110,6 +118,8 @@ impl TableSchema {
         let is_other_key = self.part == Part::Key && !before.keys().eq(columns.keys());
         let changes =
             if is_other_key { vec![ColumnChange::Key] } else { properties.iter().filter_map(change).collect() };
+        self.wide_decimals.retain(|name| !before.get(name).is_some_and(is_wide));
+        self.loses_required = was_required.iter().any(|name| !required.contains(name));
         self.document["properties"] = Value::Object(properties);
         self.document["required"] = Value::Array(required);
         changes
@@ -142,10 +152,13 @@ fn nullable(mut schema: Value) -> Value {
     schema
 }
 
-/// Marks the property of a dropped column, so that the drop of a nullable column is reported too.
-fn deprecated(mut schema: Value) -> Value {
+fn is_wide(schema: &Value) -> bool {
+    schema.get("items").unwrap_or(schema)["$comment"] == FREE_SCALE
+}
+
+fn dropped(mut schema: Value) -> Value {
     if schema.is_object() {
-        schema["deprecated"] = json!(true);
+        schema[DROPPED] = json!(true);
     }
     schema
 }
@@ -165,7 +178,7 @@ fn merged(earlier: Option<&Value>, current: &Value) -> Value {
     let is_chosen = |keyword: &str| was_free && current["$comment"] == FREE_SCALE && DERIVED.contains(&keyword);
     kept.retain(|keyword, _| {
         let is_derived = DERIVED.contains(&keyword.as_str())
-            || matches!(keyword.as_str(), "items" | "deprecated")
+            || matches!(keyword.as_str(), "items" | DROPPED)
             || (was_free && keyword == "$comment");
         !is_derived || is_chosen(keyword) || current.get(keyword).is_some()
     });

@@ -27,6 +27,8 @@ pub(crate) struct Column {
     pub(crate) declared: String,
     /// The name of the type behind any domain or array, such as `numeric`.
     pub(crate) base: String,
+    /// The members of an enum, separated by commas, each in a form that changes if it is renamed.
+    pub(crate) labels: String,
     /// The number of digits or bits.
     pub(crate) precision: Option<u32>,
     /// The number of digits after the point, of a number or of seconds.
@@ -72,6 +74,7 @@ impl Column {
             key_position: row.number("key_position"),
             declared: row.text("declared").to_owned(),
             base: row.text("base").to_owned(),
+            labels: row.text("labels").to_owned(),
             precision: row.number("digits"),
             scale: row.number("scale"),
             dimensions: row.number("dimensions").unwrap_or(0),

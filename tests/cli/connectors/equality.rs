@@ -45,7 +45,8 @@ fn copies_and_totals_stay_equal_to_postgresql() {
         "ALTER USER bank PASSWORD '{NEW_PASSWORD}'; \
          SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE client_addr IS NOT NULL"
     );
-    Scenario::start(deployment, &query, "postgresql.sql", ("postgres", "3.6.0.Final")).follow_the_guide(&rotation);
+    Scenario::start(deployment, &query, "postgresql.sql", ("postgres", "3.6.0.Final"))
+        .follow_the_guide(&rotation, "ALTER legacy DROP NOT NULL");
 }
 
 #[test]
@@ -58,7 +59,8 @@ fn copies_and_totals_stay_equal_to_mariadb() {
     deployment.edit("table: shop.", "table: ");
     let query = |statements: &str| mariadb.query(statements);
     let rotation = format!("ALTER USER cdc IDENTIFIED BY '{NEW_PASSWORD}'; KILL USER cdc");
-    Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final")).follow_the_guide(&rotation);
+    Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final"))
+        .follow_the_guide(&rotation, "MODIFY legacy int");
 }
 
 impl<'d> Scenario<'d> {
@@ -76,7 +78,7 @@ impl<'d> Scenario<'d> {
         Self { deployment, query, changes, tables: vec!["customers", "orders"] }
     }
 
-    fn follow_the_guide(mut self, rotation: &str) {
+    fn follow_the_guide(mut self, rotation: &str, allow_nulls: &str) {
         let query = self.query;
         self.step("the first snapshot", |deployment| deployment.run("apply --yes"));
         self.tables.push("items");
@@ -94,6 +96,18 @@ impl<'d> Scenario<'d> {
             deployment.run("connectors schemas");
             deployment.run("apply --yes");
             deployment.deploy_processor();
+        });
+        self.step("a dropped column", |deployment| {
+            query(&format!("ALTER TABLE shop.orders_copy {allow_nulls}"));
+            deployment.make_optional("shop.orders", "legacy");
+            deployment.run("apply --yes");
+            deployment.run("build");
+            deployment.instances.clear();
+            deployment.deploy_processor();
+            query("ALTER TABLE shop.orders DROP legacy");
+            deployment.run("connectors schemas");
+            deployment.run("apply --yes");
+            query("ALTER TABLE shop.orders_copy DROP legacy");
         });
         self.step("a rotated password", |deployment| {
             query(rotation);

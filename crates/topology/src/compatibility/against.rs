@@ -109,10 +109,12 @@ fn schema_changes(
         if now.is_same(subject, &before, then) || are_in_different_groups(now.schema(subject), before.schema(then)) {
             continue;
         }
-        let (Some(new), Some(old)) = (now.compared(subject), before.compared(then)) else { continue };
+        let (Some(later), Some(earlier)) = (now.compared(subject), before.compared(then)) else { continue };
         let effective_settings = effective_settings(now.schema(subject), promise);
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
-        found.extend(changed(&new, &old, effective_settings, &audience, old_file));
+        let changes = changed(&later, &earlier, effective_settings, &audience, old_file);
+        let needs_order = !only_adds_columns(new, &later, &earlier.document, effective_settings.1);
+        found.extend(changes.into_iter().filter(|finding| needs_order || finding.code != ROLL_OUT));
     }
     found
 }
@@ -138,7 +140,22 @@ pub fn deployment_order(
     policy: Policy,
     audience: &Audience,
 ) -> Option<Diagnostic> {
+    if only_adds_columns(topology, new, old, policy) {
+        return None;
+    }
     allowance::remove_allowed(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
+}
+
+/// Whether two schemas of a captured table read each other's rows, apart from unknown properties, which readers ignore.
+fn only_adds_columns(topology: &Topology, new: &Compared<'_>, old: &Document, policy: Policy) -> bool {
+    let is_harmless =
+        |it: &Difference| it.effect != Effect::Breaking || it.rule.name == "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL";
+    let reads =
+        |direction| differences(&new.document, old, direction, policy).is_some_and(|it| it.iter().all(is_harmless));
+    let schema = topology.schemas.iter().find(|schema| new.files.first() == Some(&schema.source));
+    schema.is_some_and(|schema| topology.captured_tables().any(|table| table.value_file == schema.file.value))
+        && reads(Direction::Backward)
+        && reads(Direction::Forward)
 }
 
 /// Reports the changes that invalidate state. Partition counts can differ between environments, so each environment is

@@ -1,7 +1,9 @@
 //! Refreshes the schema files of a table that changes, and has the registry check each version.
 
+use std::collections::BTreeMap;
 use std::fs;
 
+use database::internal::{Catalog, Dialect, Source, read};
 use serde_json::json;
 use topology_tests::postgres::Postgres;
 
@@ -30,7 +32,7 @@ fn a_refreshed_schema_accepts_earlier_records_and_keeps_edits() {
     project.expect("connectors schemas --check", 1, &["missing schemas/db/public.t.json"]);
     assert!(!project.path("schemas").exists());
 
-    project.expect("connectors schemas", 0, &["created schemas/db/public.t.key.json"]);
+    project.expect("connectors schemas", 0, &["created schemas/db/public.t.key.json", "more digits in `rate` than"]);
     assert_eq!(shop.schema("public.t.key")["required"], json!(["b", "a"]));
     let mut edited = shop.schema("public.t");
     assert!(edited["properties"]["hidden"].is_null());
@@ -45,20 +47,49 @@ fn a_refreshed_schema_accepts_earlier_records_and_keeps_edits() {
         "ALTER TABLE t DROP gone, ADD new date NOT NULL, ALTER count TYPE int8, ALTER count DROP NOT NULL, \
          ALTER rate SET NOT NULL, ALTER price TYPE numeric(9,3)",
     );
-    project.expect("drift --detailed-exitcode", 2, &["public.t.json` is outdated"]);
+    project.expect("drift --detailed-exitcode", 2, &["public.t.json` is outdated", "rebuild and deploy the readers"]);
     let changes = "`gone` was dropped, `count` was altered, `price` was altered, `new` was added";
-    project.expect("connectors schemas", 0, &[changes]);
+    assert!(!project.expect("connectors schemas", 0, &[changes]).contains("more digits"));
     let schema = shop.schema("public.t");
     assert_eq!(schema["title"], "Row");
     assert_eq!(schema["required"], json!(["a", "b"]));
     assert_eq!(schema["properties"]["count"]["description"], "Pieces.");
     assert_eq!(schema["properties"]["rate"], edited["properties"]["rate"]);
-    project.expect("apply --yes --skip-connectors", 0, &["db.public.t-value"]);
+    assert_eq!(schema["properties"]["gone"], json!({ "type": "string", "x-topology-dropped": true }));
+    project.expect("apply --yes --skip-connectors", 0, &["db.public.t-value", "schema::roll-out"]);
     project.expect("drift --detailed-exitcode", 0, &[]);
+
+    postgres.query("ALTER TABLE t DROP price, ADD shares numeric(65,30)[]");
+    project.expect("connectors schemas", 0, &["`price` was dropped", "more digits in `shares` than"]);
+    let output = project.expect("apply --yes --skip-connectors", 0, &["db.public.t-value"]);
+    assert!(!output.contains("schema::"), "{output}");
 
     postgres.query("ALTER TABLE t ALTER count TYPE text");
     project.expect("connectors schemas", 0, &["`count` has another encoding", "set another `topic.prefix`"]);
     project.expect("plan", 1, &["db.public.t-value"]);
     shop.capture("public.t", "topic.prefix: second");
     project.expect("plan", 0, &["second.public.t-value"]);
+}
+
+#[tokio::test]
+async fn a_renamed_enum_value_changes_the_rows_and_an_added_one_does_not() {
+    let postgres = Postgres::for_replication(SECRET);
+    let variables = BTreeMap::from_iter(postgres.variables());
+    let port = variables["PGPORT"].as_str();
+    let login =
+        [("hostname", "127.0.0.1"), ("port", port), ("dbname", "postgres"), ("user", "bank"), ("password", SECRET)];
+    let mut fingerprints = Vec::new();
+    for statement in [
+        "CREATE TYPE state AS ENUM ('new'); CREATE TABLE t (id int PRIMARY KEY, states state[])",
+        "ALTER TYPE state ADD VALUE 'draft' BEFORE 'new'",
+        "ALTER TYPE state RENAME VALUE 'new' TO 'open'; ALTER TYPE state ADD VALUE 'new'",
+    ] {
+        postgres.query(statement);
+        let settings = login.map(|(key, value)| (format!("database.{key}"), value.to_owned()));
+        let source = Source::new(Dialect::PostgreSql, vec!["public.t".to_owned()], settings.into()).unwrap();
+        let (_, catalog) = read(vec![("db".to_owned(), source)]).await.remove(0);
+        fingerprints.push(catalog.unwrap().fingerprint("public.t").unwrap());
+    }
+    assert!(!Catalog::has_changed(&fingerprints[0], &fingerprints[1]));
+    assert!(Catalog::has_changed(&fingerprints[0], &fingerprints[2]));
 }

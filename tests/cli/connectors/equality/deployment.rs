@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
+use serde_json::Value;
 use topology_tests::connect::Connect;
 use topology_tests::deployed::Process;
 use topology_tests::kafka::Kafka;
@@ -54,6 +55,14 @@ impl Deployment {
         let manifest = fs::read_to_string(&path).expect("the manifest exists");
         assert!(manifest.contains(old), "{old}");
         fs::write(path, manifest.replace(old, new)).expect("the manifest is writable");
+    }
+
+    /// Removes a column from `required` in the schema of its table.
+    pub(super) fn make_optional(&self, table: &str, column: &str) {
+        let path = self.folder.join(format!("schemas/db/{table}.json"));
+        let mut schema: Value = fs::read_to_string(&path).expect("the schema exists").parse().expect("it is JSON");
+        schema["required"].as_array_mut().expect("the key is required").retain(|name| name != column);
+        fs::write(path, schema.to_string()).expect("the schema is writable");
     }
 
     pub(super) fn store_password(&self, password: &str) {

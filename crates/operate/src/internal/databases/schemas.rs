@@ -37,6 +37,10 @@ pub struct SchemaFile {
     /// Whether it describes the earlier records too.
     is_compatible: bool,
     #[serde(skip)]
+    wide_decimals: Vec<String>,
+    #[serde(skip)]
+    loses_required: bool,
+    #[serde(skip)]
     before: Option<String>,
     #[serde(skip)]
     after: String,
@@ -61,6 +65,7 @@ pub async fn compare(topology: &Topology, root: &Path, name: Option<&str>) -> Re
             let file = SchemaFile::derive(catalog, (table, part), &title(topology, connector, table, part), root);
             let file = file.map_err(|it| Failure::findings(cannot(&it.what)).help(harmless(&it.help)))?;
             findings.extend(file.incompatibility());
+            findings.extend(file.digit_limit());
             if file.before.is_some() && file.changes.is_empty() {
                 report.unchanged += 1;
             } else {
@@ -77,8 +82,16 @@ pub async fn compare(topology: &Topology, root: &Path, name: Option<&str>) -> Re
 pub(super) fn outdated(connector: &Connector, catalog: &Catalog, root: &Path) -> Vec<Finding> {
     let files = parts(connector).filter_map(|part| SchemaFile::derive(catalog, part, "", root).ok());
     let findings = files.filter(|file| !file.changes.is_empty()).map(|file| {
+        let what = format!("`{}` is outdated: {}", file.path, file.changes.join(", "));
+        if file.loses_required {
+            return Impact::Changed.finding(
+                what,
+                "Readers fail on each row that lacks a required value.",
+                "run `topology connectors schemas` and `topology apply`, and rebuild and deploy the readers",
+            );
+        }
         Impact::Changed.finding(
-            format!("`{}` is outdated: {}", file.path, file.changes.join(", ")),
+            what,
             "Readers ignore an added column, and can fail or misread a value after another change.",
             "run `topology connectors schemas`",
         )
@@ -125,6 +138,8 @@ impl SchemaFile {
             path: path.clone(),
             is_compatible: changes.iter().all(ColumnChange::is_compatible),
             changes: changes.iter().map(|change| harmless(&change.to_string())).collect(),
+            wide_decimals: schema.wide_decimals,
+            loses_required: schema.loses_required,
             before,
             after: format!("{:#}\n", schema.document),
         })
@@ -136,6 +151,17 @@ impl SchemaFile {
                 format!("the new `{}` does not describe the earlier records", self.path),
                 "Readers fail on them or misread them, and `plan` may refuse the schema.",
                 "if the table's topic has records, set another `topic.prefix`, so that `apply` fills new topics",
+            )
+        })
+    }
+
+    fn digit_limit(&self) -> Option<Finding> {
+        let columns = self.wide_decimals.join("`, `");
+        (!columns.is_empty()).then(|| {
+            Impact::Advisory.finding(
+                format!("the table allows more digits in `{columns}` than `{}` does", self.path),
+                "A decimal has 38 digits and a fixed scale. Readers fail on a value with more, even if they do not use it.",
+                "set the `x-topology-scale` that your values need, or remove both `x-topology-` keywords to get a string",
             )
         })
     }

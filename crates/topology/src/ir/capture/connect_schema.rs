@@ -61,7 +61,7 @@ impl Translator {
             return Err(path.to_owned());
         };
         let mut fields = Vec::new();
-        for member in members {
+        for member in members.iter().filter(|member| !is_dropped(&member.value)) {
             let name: &str = &member.key;
             let mut field = self.schema(node.child(&member.value), &format!("{path}.{name}"), depth + 1)?;
             field["field"] = name.into();
@@ -72,6 +72,11 @@ impl Translator {
         }
         Ok(json!({ "type": "struct", "fields": fields }))
     }
+}
+
+/// Whether a property stands for a column that only earlier records have.
+fn is_dropped(property: &Json) -> bool {
+    property.get("x-topology-dropped").is_some_and(|flag| matches!(flag.kind, JsonKind::Bool(true)))
 }
 
 fn list<'d>(node: Node<'d>, keyword: &str) -> &'d [Json] {

@@ -14,6 +14,7 @@ const KEY: &str =
     r#"{"title": "OrderKey", "type": "object", "properties": {"id": {"type": "integer"}}, "required": ["id"]}"#;
 const ROW: &str = r##"{"title": "Order", "type": "object", "required": ["id", "day"], "definitions": {"state": {"enum": ["new"]}},
   "properties": {"id": {"type": "integer", "x-connect-type": "int32"}, "state": {"$ref": "#/definitions/state"},
+  "gone": {"type": "string", "x-topology-dropped": true},
   "day": {"type": ["integer", "null"], "x-topology-type": "date"}}}"##;
 const FILES: &[(&str, &str)] = &[
     ("schemas/db/public.orders.key.json", KEY),
