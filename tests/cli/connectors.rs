@@ -10,6 +10,7 @@ mod progress;
 mod project;
 mod rebalance;
 mod losses;
+mod sinks;
 mod snapshots;
 mod status;
 mod worker;

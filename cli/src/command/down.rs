@@ -6,6 +6,7 @@ use launch::supervisor::{Event, Urgency};
 use operate::internal::local::running;
 use operate::internal::savepoint::stop_at_savepoints;
 use operate::local::failed;
+use topology::ir::{Cluster, Connector};
 
 use crate::args::DownArgs;
 use crate::command::Scope;
@@ -28,8 +29,41 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         let folder = running::folder(&project).environment(&name);
         folder.purge().map_err(|error| failed("the data could not be removed", &error))?;
         terminal.step("Removed", &format!("the data of environment {name}"));
+        show_remains(&project, &name, terminal);
     }
     Ok(ExitStatus::Clean)
+}
+
+/// Names what connectors leave in their databases when their topics and offsets are purged.
+fn show_remains(project: &Project, environment: &str, terminal: Terminal) {
+    let Some(mut topology) = project.topology.clone() else { return };
+    topology.select(Some(environment));
+    if topology.environment(Some(environment)).is_none_or(|it| matches!(it.cluster, Cluster::External(_))) {
+        return;
+    }
+    for connector in topology.existing_connectors() {
+        if let Some(text) = remains(connector) {
+            terminal.info(&format!("     attention: connector {}: {text}", connector.name));
+        }
+    }
+}
+
+fn remains(connector: &Connector) -> Option<String> {
+    if let Some(table) = connector.target_table() {
+        // The sink quotes the name, so its case matters.
+        let is_postgres = connector.setting("connection.url").is_some_and(|url| url.starts_with("jdbc:postgresql:"));
+        let name = if is_postgres { format!("\"{}\"", table.replace('.', "\".\"")) } else { table.to_owned() };
+        return Some(format!(
+            "Table `{table}` keeps its rows, also those that the new topic will lack. Empty it before the next `up`: \
+             `TRUNCATE TABLE {name};`"
+        ));
+    }
+    let slot = connector.capture.as_ref().and(connector.setting("slot.name"))?;
+    let publication = connector.setting("publication.name")?;
+    Some(format!(
+        "Its replication slot and publication stay, and PostgreSQL keeps its log for the slot until the disk is full. \
+         If you no longer need them: `SELECT pg_drop_replication_slot('{slot}'); DROP PUBLICATION {publication};`"
+    ))
 }
 
 /// The environment to purge: that of `--env`, else the one that is running or was killed, else the first in the

@@ -93,6 +93,8 @@ impl<'d> Scenario<'d> {
                 query(&format!("ALTER TABLE shop.{table} ADD channel varchar(10) DEFAULT 'web'"));
             }
             query("UPDATE shop.orders SET channel = 'app' WHERE id % 7 = 0");
+            // The sink reads this snapshot without the column, so its new schema needs another.
+            deployment.run("apply --yes");
             deployment.run("connectors schemas");
             deployment.run("apply --yes");
             deployment.deploy_processor();

@@ -32,10 +32,18 @@ impl<'a> Job<'a> {
     }
 
     pub(super) fn show_connector_risks(&self, plan: &Plan) {
+        let tables = self.topology.existing_connectors().flat_map(|it| &it.capture).flat_map(|it| &it.tables);
+        let topics: Vec<&str> = tables.map(|table| self.topology[table.topic].name.as_str()).collect();
         for step in &plan.steps {
-            let Change::SetConnector(change) = &step.change else { continue };
+            let resource = match &step.change {
+                Change::SetConnector(change) => format!("connector {}", change.connector),
+                Change::CreateTopic(change) if topics.contains(&change.topic.as_str()) => {
+                    format!("topic {}", change.topic)
+                }
+                _ => continue,
+            };
             for risk in &step.risks {
-                self.terminal.info(&format!("     attention: connector {}: {risk}", change.connector));
+                self.terminal.info(&format!("     attention: {resource}: {risk}"));
             }
         }
     }

@@ -4,7 +4,7 @@
 //! terms of the manifest while it is read, so that nothing after `observe` holds a secret. `validate` has a worker check
 //! the steps of a plan, and `sharing` finds shared groups and slots. `startup` waits for tasks, and `import` reads connectors
 //! for a new manifest. `storage` recognises the topics of the workers, and `diagnosis` is their check in `doctor`.
-//! `snapshot` keeps the topics of a source equal to its tables.
+//! `snapshot` keeps the topics of a source equal to its tables, and `sink` says when a sink needs one.
 
 pub(crate) mod model;
 mod settings;
@@ -13,6 +13,7 @@ mod defaults;
 mod value;
 mod written;
 mod sharing;
+mod sink;
 pub(crate) mod status;
 pub(crate) mod client;
 pub(super) mod redaction;

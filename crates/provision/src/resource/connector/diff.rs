@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use topology::ir::ConnectorKind;
 
 use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
+use super::sink::SourceTables;
 use super::{risk, snapshot};
 use crate::model::problem::Problem;
 use crate::model::reply::Reply;
@@ -125,7 +126,10 @@ impl Comparison<'_> {
             return None;
         };
         findings.problems.extend(snapshot::step::moved_keys(name, topics, &findings.steps));
-        let step = snapshot::step::plan(name, declared, connect)?;
+        if seen.is_some() || connect.sources.get(name).is_some_and(|it| it.has_existed) {
+            snapshot::step::add_topic_risks(name, topics, &mut findings.steps);
+        }
+        let step = snapshot::step::plan(name, &self.desired.connectors, connect)?;
         let (why, help) = if self.not_owned(name).is_some() {
             (
                 "This manifest does not own it, so `apply` takes no snapshot.",
@@ -179,10 +183,14 @@ impl Comparison<'_> {
             None => Vec::from_iter(has_existed.then(|| risk::recreated_source(name, after))),
         };
         let risks = successions.into_iter().map(|it| it.risk).chain(subscriptions.risk(name, removed));
-        let risks = risks.chain(gaps).collect();
+        let source_tables = declared.source_tables.clone();
+        let target = declared.target_table.as_ref().filter(|_| before.is_none());
+        let stale = target.map(|table| risk::stale_target(name, table, &source_tables));
+        let risks = risks.chain(gaps).chain(stale).collect();
         let before = if is_same { Some(after.clone()) } else { before };
         let (after, unchecked_keys) = (Some(after.clone()), declared.unchecked_keys.clone());
-        let change = Change::SetConnector(SetConnector { connector: name.to_owned(), before, after, unchecked_keys });
+        let connector = name.to_owned();
+        let change = Change::SetConnector(SetConnector { connector, before, after, unchecked_keys, source_tables });
         Ok(Some(Step { risks, ..Step::new(format!("connector/{name}/{action}"), reason, change) }))
     }
 
@@ -285,7 +293,13 @@ impl Comparison<'_> {
 /// The step that deletes a connector, if it exists.
 pub(crate) fn removal(name: &str, observed: &Observed) -> Option<Step> {
     let before = Some(observed.connect.get(name)?.definition.clone());
-    let change = SetConnector { connector: name.to_owned(), before, after: None, unchecked_keys: Vec::new() };
+    let change = SetConnector {
+        connector: name.to_owned(),
+        before,
+        after: None,
+        unchecked_keys: Vec::new(),
+        source_tables: SourceTables::new(),
+    };
     Some(Step::new(format!("connector/{name}/delete"), REMOVED, Change::SetConnector(change)))
 }
 

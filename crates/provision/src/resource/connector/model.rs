@@ -7,6 +7,7 @@ use topology::Topology;
 use topology::ir::{ConfigText, Connector, ConnectorKind, SourceModel};
 
 use super::sharing::Subscriptions;
+use super::sink::{self, SourceTables};
 use super::snapshot::model::CaptureTopics;
 use super::snapshot::state::SourceState;
 use crate::model::config::Override;
@@ -29,6 +30,12 @@ pub struct DesiredConnector {
     /// The topics of any source. They only add a risk, so they are not part of the digest.
     #[serde(skip)]
     pub(super) writes: Vec<String>,
+    /// The captured tables that a sink reads.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) source_tables: SourceTables,
+    /// The `table` of a sink. It only adds a risk.
+    #[serde(skip)]
+    pub(super) target_table: Option<String>,
     /// The keys that its class need not declare.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked_keys: Vec<String>,
@@ -116,6 +123,9 @@ pub struct SetConnector {
     /// The keys that its class need not declare.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked_keys: Vec<String>,
+    /// The captured tables that a sink reads.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) source_tables: SourceTables,
 }
 
 impl DesiredConnector {
@@ -126,7 +136,11 @@ impl DesiredConnector {
             let topics = super::active_topics::expected(topology, connector);
             let capture = CaptureTopics::of(topology, connector);
             let writes = connector.writes().map(|topic| topology[topic.value].name.to_string()).collect();
-            (connector.name.to_string(), Self { kind: connector.kind, config, capture, writes, topics, unchecked_keys })
+            let source_tables = sink::source_tables(topology, connector);
+            let target_table = connector.target_table().map(str::to_owned);
+            let kind = connector.kind;
+            let desired = Self { kind, config, capture, writes, source_tables, target_table, unchecked_keys, topics };
+            (connector.name.to_string(), desired)
         };
         topology.existing_connectors().map(desired).collect()
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::defaults;
 use super::model::{ConnectorValue, SetConnector};
+use super::sink::{VALUE_SCHEMA, changed_fields};
 use super::written::MARKER;
 use crate::resource::step::Step;
 use crate::text::{Paint, arrow, attributes, line, sign};
@@ -18,7 +19,11 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetConnector, paint
         _ if change.restarts() => line(text, 4, format!("restart, because {}", step.reason)),
         (Some(before), Some(after)) => {
             let keys: BTreeSet<&String> = before.config.keys().chain(after.config.keys()).collect();
-            let changed = |key: &str| difference(key, before.config.get(key), after.config.get(key));
+            let changed = |key: &str| {
+                let whole = difference(key, before.config.get(key), after.config.get(key))?;
+                let is_brief = key == VALUE_SCHEMA && !change.source_tables.is_empty();
+                is_brief.then(|| changed_fields(before, after)).flatten().or(Some(whole))
+            };
             attributes(text, keys.into_iter().filter_map(|key| Some((key.as_str(), changed(key)?))));
         }
     }

@@ -3,6 +3,7 @@
 use topology::ir::{ConfigText, ConnectorKind, DatabaseKind, replication_slot};
 
 use super::model::{ConnectorDefinition, SetConnector};
+use super::sink::SourceTables;
 use crate::model::risk::Risk;
 
 /// The keys by which a connector finds its offsets: those of all sinks, and those of common sources.
@@ -52,8 +53,13 @@ pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
         }
         (Some(before), Some(after)) => match updated(before, after) {
             // The comparison knows whether a snapshot follows.
-            losses if losses.is_empty() && !is_capture(after) => {
-                Vec::from_iter(continued(&change.connector, before, after))
+            losses if losses.is_empty() && !is_capture(after) && !change.needs_snapshot() => {
+                let remedy = if change.source_tables.is_empty() {
+                    copy_again(&change.connector, after)
+                } else {
+                    format!("To copy the rows again, run {} afterwards.", snapshot_commands(&change.source_tables))
+                };
+                Vec::from_iter(continued(before, after, &remedy))
             }
             losses => losses,
         },
@@ -103,7 +109,7 @@ pub(super) fn updated(before: &ConnectorDefinition, after: &ConnectorDefinition)
 
 /// The risk of an update that keeps the offsets, but may select other data or another target. Each class has its own keys
 /// for that, so every key counts unless it is known not to.
-fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefinition) -> Option<String> {
+fn continued(before: &ConnectorDefinition, after: &ConnectorDefinition, remedy: &str) -> Option<String> {
     let is_tuning = |key: &str| {
         // A sink reads a new topic from its start.
         let has_word = key.split('.').any(|word| TUNING_WORDS.contains(&word)) && !key.ends_with(".bootstrap.servers");
@@ -116,8 +122,7 @@ fn continued(name: &str, before: &ConnectorDefinition, after: &ConnectorDefiniti
         ConnectorKind::Sink => "A new target lacks the earlier ones",
     };
     Some(format!(
-        "It continues from its offsets, so the change of `{key}` applies only to later records. {consequence}. {}",
-        copy_again(name, after)
+        "It continues from its offsets, so the change of `{key}` applies only to later records. {consequence}. {remedy}"
     ))
 }
 
@@ -126,7 +131,8 @@ pub(super) fn continued_source(name: &str, before: &ConnectorDefinition, after: 
     if !is_capture(after) {
         return Vec::new();
     }
-    let mut risks = Vec::from_iter(continued(name, before, after).filter(|_| updated(before, after).is_empty()));
+    let remedy = copy_again(name, after);
+    let mut risks = Vec::from_iter(continued(before, after, &remedy).filter(|_| updated(before, after).is_empty()));
     let lists = ["table.include.list", "table.exclude.list", "schema.include.list", "schema.exclude.list"];
     if lists.iter().any(|key| before.config.get(*key) != after.config.get(*key)) {
         risks.extend(unpublished(after));
@@ -161,6 +167,31 @@ pub(super) fn recreated_topic(name: &str, source: &ConnectorDefinition) -> Strin
         "Connector `{name}` continues from its offsets, so the topic lacks what it has read before. {}",
         copy_again(name, source)
     )
+}
+
+/// The risk of creating a sink with `table`. One that has offsets does not fill an emptied table by itself.
+pub(super) fn stale_target(name: &str, table: &str, sources: &SourceTables) -> String {
+    let refill =
+        if sources.is_empty() { format!("`topology connectors reset {name}`") } else { snapshot_commands(sources) };
+    format!(
+        "Rows that `{table}` already has and the topic lacks stay, because only a tombstone deletes a row. To remove \
+         them, empty `{table}` first. If the sink has already run, then also run {refill}."
+    )
+}
+
+/// The risk of creating the topic of a table for a source that is not new.
+pub(super) fn stale_readers(source: &str, table: &str) -> String {
+    format!(
+        "If the topic has existed before, rows that a reader already has and the new topic lacks stay, because they get \
+         no tombstone. To remove them from the table of a sink, empty it first, or empty it later and run `topology \
+         connectors snapshot {source} {table}`."
+    )
+}
+
+fn snapshot_commands(sources: &SourceTables) -> String {
+    let commands =
+        sources.iter().map(|(name, tables)| format!("`topology connectors snapshot {name} {}`", tables.join(" ")));
+    commands.collect::<Vec<_>>().join(" and ")
 }
 
 fn copy_again(name: &str, definition: &ConnectorDefinition) -> String {

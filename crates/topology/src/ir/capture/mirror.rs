@@ -59,6 +59,11 @@ pub(super) fn expand(topology: &Topology, sink: &Connector, config: &mut Expansi
 }
 
 impl Connector {
+    /// The table that a sink with `table` writes.
+    pub fn target_table(&self) -> Option<&str> {
+        self.mirror.as_ref().and(self.setting("collection.name.format"))
+    }
+
     /// Whether it is a JDBC sink with a derived configuration, whose times are right only on a worker in UTC.
     pub fn needs_utc(&self) -> bool {
         self.mirror.is_some() || self.derives("value.converter.schema.content")

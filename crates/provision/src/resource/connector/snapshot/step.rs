@@ -1,5 +1,7 @@
 //! Plans, shows and applies the snapshot of the tables that are not in sync.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use topology::ir::{ConfigText, ConnectorKind, DatabaseKind};
 
 use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig};
@@ -13,7 +15,7 @@ use crate::model::run::Outcome;
 use crate::resource::change::Change;
 use crate::resource::connector::diff::problem;
 use crate::resource::connector::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, SetConnector};
-use crate::resource::connector::risk;
+use crate::resource::connector::{risk, sink};
 use crate::resource::journal::{Event, Journal};
 use crate::resource::step::Step;
 use crate::text::{Paint, attributes, line};
@@ -54,8 +56,12 @@ const LOST_POSITION: [&str; 4] = [
 ];
 
 /// The snapshot that a source needs once it has its declared definition.
-pub(crate) fn plan(name: &str, declared: &DesiredConnector, connect: &ObservedConnect) -> Option<Step> {
-    let topics = declared.capture.clone()?;
+pub(crate) fn plan(
+    name: &str,
+    declared: &BTreeMap<String, DesiredConnector>,
+    connect: &ObservedConnect,
+) -> Option<Step> {
+    let topics = declared.get(name)?.capture.clone()?;
     let definition = connect.target(name)?.clone();
     let state = connect.sources.get(name)?;
     let seen = connect.get(name);
@@ -70,7 +76,8 @@ pub(crate) fn plan(name: &str, declared: &DesiredConnector, connect: &ObservedCo
         state.lost_position.as_deref().or(slot).or(is_lost.then_some("the source cannot continue from its offsets"));
     let reason = |table: &String| {
         let broken = || why_broken(table, seen.map(|seen| &seen.definition), &definition);
-        Some((table.clone(), lost.map(str::to_owned).or_else(broken).or_else(|| state.stale.get(table).cloned())?))
+        let why = lost.map(str::to_owned).or_else(broken).or_else(|| state.stale.get(table).cloned());
+        Some((table.clone(), why.or_else(|| why_needed((name, table), declared, connect))?))
     };
     let tables = topics.tables.keys().filter_map(reason).collect();
     let change =
@@ -79,6 +86,28 @@ pub(crate) fn plan(name: &str, declared: &DesiredConnector, connect: &ObservedCo
     let risks = Vec::from_iter(risk::unpublished(&change.definition).filter(|_| state.has_slot.is_none()));
     (!change.tables.is_empty())
         .then(|| Step { risks, ..Step::new(id, "tables are not in sync", Change::SnapshotTables(change)) })
+}
+
+/// Why a sink needs the rows of a table again.
+fn why_needed(
+    (source, table): (&str, &String),
+    declared: &BTreeMap<String, DesiredConnector>,
+    connect: &ObservedConnect,
+) -> Option<String> {
+    declared.iter().find_map(|(name, it)| {
+        let is_needed = it.source_tables.get(source)?.contains(table)
+            && sink::adds_field(&connect.get(name)?.definition, connect.target(name)?);
+        is_needed.then(|| format!("sink `{name}` gets a new field"))
+    })
+}
+
+/// Adds their risk to the steps that create the topics of tables.
+pub(crate) fn add_topic_risks(name: &str, topics: &CaptureTopics, steps: &mut [Step]) {
+    for step in steps {
+        let Change::CreateTopic(change) = &step.change else { continue };
+        let table = topics.tables.iter().find(|(_, topic)| *topic == change.topic.as_str());
+        step.risks.extend(table.map(|(table, _)| risk::stale_readers(name, table)));
+    }
 }
 
 /// The problems of steps that add partitions to the topics of tables, which no snapshot repairs.
@@ -151,20 +180,22 @@ pub(crate) async fn prepare(
         let is_source = change.before.as_ref().is_some_and(|it| it.kind == ConnectorKind::Source);
         change.after.as_ref().map_or(is_source, |it| DatabaseKind::of_class(it.class()).is_some() && !change.restarts())
     };
+    let sinks: Vec<&SetConnector> =
+        changes.iter().map(|(_, change)| *change).filter(|it| it.needs_snapshot()).collect();
     let changes: Vec<&SetConnector> = changes.iter().map(|(_, change)| *change).filter(is_relevant).collect();
-    if changes.is_empty() {
+    if changes.is_empty() && sinks.is_empty() {
         return Ok(());
     }
     let snapshots = planned(steps);
     let mut records = record::read_all(target.0).await?;
-    let mut entries = Vec::new();
+    let mut updated = BTreeSet::new();
     for change in changes {
         let name = &change.connector;
         let snapshot = snapshots.iter().map(|(_, it)| *it).find(|it| it.connector == *name);
         if !records.contains_key(name) && snapshot.is_none() && !change.destroys() {
             continue;
         }
-        let mut record = records.remove(name).unwrap_or_default();
+        let record = records.entry(name.clone()).or_default();
         record.completed.retain(|table, _| {
             change.after.as_ref().is_some_and(|after| why_broken(table, change.before.as_ref(), after).is_none())
         });
@@ -172,8 +203,18 @@ pub(crate) async fn prepare(
             Some(snapshot) => Box::pin(snapshot.open(target, &|_| {})?.expected_at_start()).await?,
             None => None,
         };
-        entries.push(record.entry(name));
+        updated.insert(name);
     }
+    for (name, tables) in sinks.iter().flat_map(|it| &it.source_tables) {
+        let record = records.entry(name.clone()).or_default();
+        record.completed.retain(|table, _| !tables.contains(table));
+        // The sink may read the rows of an unfinished snapshot with its old schema.
+        if let Some(request) = &mut record.request {
+            request.tables.retain(|table, _| !tables.contains(table));
+        }
+        updated.insert(name);
+    }
+    let entries: Vec<_> = updated.into_iter().map(|name| records[name].entry(name)).collect();
     if !entries.is_empty() {
         Box::pin(target.0.append(entries, STORE)).await?;
     }
@@ -182,9 +223,10 @@ pub(crate) async fn prepare(
 
 /// Takes the snapshots of a plan. A source whose own step is done gets its snapshot even if another step has failed.
 pub(crate) async fn apply(target: (&Cluster, &Connection), journal: &mut Journal<'_>) {
-    let is_ready = journal.all_succeeded();
+    let failed: Vec<&Step> = journal.steps.iter().filter(|it| !journal.is_open(it) && !journal.is_done(it)).collect();
     for (step, change) in planned(journal.steps) {
         let resource = step.change.resource();
+        let is_ready = !failed.iter().any(|it| change.may_depend_on(&it.change));
         if !is_ready && !journal.steps.iter().any(|it| journal.is_done(it) && it.change.resource() == resource) {
             journal.skip([step], "an earlier step failed, and the snapshot may depend on it");
             continue;
@@ -200,6 +242,16 @@ pub(crate) async fn apply(target: (&Cluster, &Connection), journal: &mut Journal
 }
 
 impl SnapshotTables {
+    fn may_depend_on(&self, other: &Change) -> bool {
+        match other {
+            Change::SetConnector(sink) if sink.after.as_ref().is_some_and(|it| it.kind == ConnectorKind::Sink) => {
+                sink.needs_snapshot() && sink.source_tables.contains_key(&self.connector)
+            }
+            // Deletions are skipped after any failure, also that of a sink.
+            _ => !other.destroys(),
+        }
+    }
+
     fn open<'a>(
         &'a self,
         target: (&'a Cluster, &'a Connection),
