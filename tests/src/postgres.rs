@@ -53,6 +53,11 @@ impl Postgres {
         initdb.args(["--no-sync", "--encoding", "UTF8", "--pgdata"]);
         let output = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        if port.is_some() {
+            // Unlike an argument of the server, this setting can be changed with `ALTER SYSTEM`.
+            let settings = postgres.folder.path().join("data/postgresql.auto.conf");
+            std::fs::write(settings, "wal_level = logical\n").expect("the file is writable");
+        }
         postgres.serve();
         postgres
     }
@@ -62,7 +67,7 @@ impl Postgres {
         let mut command = self.command("postgres");
         command.arg("-k").arg(self.folder.path()).args(["-c", "listen_addresses=", "-D"]).arg(self.data());
         if let Some(port) = self.port {
-            command.args(["-p", &port.to_string(), "-c", "listen_addresses=127.0.0.1", "-c", "wal_level=logical"]);
+            command.args(["-p", &port.to_string(), "-c", "listen_addresses=127.0.0.1"]);
         }
         self.server = Some(command.spawn().expect("PostgreSQL's `postgres` is in the path"));
         // The last line of this file is the server's status.

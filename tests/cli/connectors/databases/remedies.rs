@@ -63,6 +63,25 @@ fn each_remedy_for_postgresql_resolves_its_finding() {
 }
 
 #[test]
+fn the_remedy_for_the_wal_level_of_postgresql_unblocks_the_plan() {
+    let mut postgres = Postgres::for_replication(SECRET);
+    let cluster = cluster();
+    let worker = idle_worker();
+    let shop = Shop::new(&cluster, &worker.url, postgres_source(&postgres, "bank"));
+    postgres.query("CREATE TABLE t (id int PRIMARY KEY)");
+    shop.capture("public.t", NAMES);
+    let mut restart_after = |statement: &str| {
+        postgres.query(statement);
+        postgres.stop();
+        postgres.serve();
+    };
+    restart_after("ALTER SYSTEM SET wal_level = replica");
+    shop.project.expect("plan", 1, &["`wal_level` is `replica`"]);
+    restart_after(&shop.remedies(&["a database does not match the manifest"]).concat());
+    shop.project.expect("plan", 0, &[]);
+}
+
+#[test]
 fn each_remedy_for_mariadb_resolves_its_finding() {
     let mariadb = MariaDb::start(SECRET);
     let cluster = cluster();
