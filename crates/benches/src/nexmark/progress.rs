@@ -54,6 +54,11 @@ impl Progress {
         [self.query.name].into_iter().chain(self.internal.iter().map(String::as_str)).collect()
     }
 
+    /// The number of offsets in a topic: its Kafka records and transaction markers.
+    pub(crate) fn offset_count(&self, topic: &str) -> i64 {
+        ends(&self.uncommitted, &[topic]).iter().sum()
+    }
+
     /// Waits until the service has consumed its sources and repartition topics, and has no open transaction. Returns the
     /// end offsets of its output at that time.
     pub(crate) fn wait(&self, service: &mut Child) -> Result<Ends, String> {

@@ -81,3 +81,9 @@ impl Report {
         )
     }
 }
+
+/// Prints what our side has written to one topic in the first round.
+#[expect(clippy::cast_precision_loss, reason = "the size is only printed")]
+pub(crate) fn written(query: &str, topic: &str, bytes: u64, offsets: i64) {
+    println!("{query:<5} writes   {:>6.1} MB in {offsets:>8} offsets to {topic}", bytes as f64 / 1_048_576.0);
+}

@@ -16,7 +16,7 @@ use topology_tests::registry::Registry;
 use crate::progress::Progress;
 use crate::results::{self, Ends};
 use crate::usage::{Measurement, Usage, UsageMeter};
-use crate::{ON_DISK, Query, Settings, StateStorage};
+use crate::{ON_DISK, Query, Settings, StateStorage, report};
 
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_mins(1);
 /// The memory budget of stores on disk.
@@ -62,6 +62,9 @@ impl Project {
     pub(crate) fn measure(&self, node: &Node, query: Query, settings: &Settings) -> Measurement {
         let progress = Progress::of(node, query);
         let (first, ends) = self.run(node, &progress, settings);
+        for topic in progress.written_topics() {
+            report::written(query.name, topic, node.log_bytes(&[topic]), progress.offset_count(topic));
+        }
         // Only results that were committed when the measurement ended can make the digests equal.
         let digest = results::of_service(node, query, ends);
         let mut rounds = vec![first];
