@@ -1,10 +1,11 @@
 //! Checks the documentation against the binary.
 
+mod examples;
 mod languages;
 pub(crate) mod manual;
 mod publishing;
 mod python_applications;
 mod spring_boot;
+mod tables;
 mod topic;
-mod tutorial;
 mod upgrading;

@@ -1,4 +1,4 @@
-//! Follows `docs/guides/other-languages.md` in an empty directory, with the conventions of [`tutorial`](super::tutorial).
+//! Follows `docs/guides/other-languages.md` in an empty directory, with the conventions of [`examples`](super::examples).
 //!
 //! The schemas and the code on that page must be those of `examples/fraud`.
 
@@ -9,8 +9,8 @@ use std::process::Command;
 use topology_tests::binary::{self, repository};
 use topology_tests::{poll, project};
 
+use super::examples::{missing_line, write_file};
 use super::manual::{Block, Page};
-use super::tutorial::{shows, split, write_file};
 
 const LAST_COMMAND: &str = "topology down";
 
@@ -76,7 +76,8 @@ impl Terminal {
         // Records are processed asynchronously, so the command is repeated until they arrive.
         poll::until(&block.location, 60, || {
             self.execute(&command);
-            if shows(&self.last_output, &block.text) { Ok(()) } else { Err(self.last_output.clone()) }
+            let is_shown = |line: &str| missing_line(&self.last_output, &format!("…{line}…")).is_none();
+            if block.text.lines().all(is_shown) { Ok(()) } else { Err(self.last_output.clone()) }
         });
     }
 
@@ -98,4 +99,12 @@ impl Drop for Terminal {
     fn drop(&mut self) {
         binary::run(&self.directory, &["down", "--quiet"]);
     }
+}
+
+/// Splits a command line at spaces, except within single quotes.
+fn split(line: &str) -> Vec<&str> {
+    let parts = line.split('\'').enumerate();
+    parts
+        .flat_map(|(index, part)| if index % 2 == 1 { vec![part] } else { part.split_whitespace().collect() })
+        .collect()
 }

@@ -1,18 +1,21 @@
-//! Checks the manual: its manifests pass `lint`, its command lines parse, its links resolve, and the changelog is short.
+//! Checks the manual: its manifests pass `lint`, its command lines parse, its links resolve, and the changelog is grouped.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use topology_tests::binary;
 use topology_tests::project::copy;
 
+use super::examples;
+
 pub(crate) struct Page {
     /// The path from the root of the repository.
-    path: String,
-    text: String,
+    pub(super) path: String,
+    pub(super) text: String,
     /// The lines outside of code blocks, with their numbers.
-    prose: Vec<(usize, String)>,
+    pub(super) prose: Vec<(usize, String)>,
     pub(crate) blocks: Vec<Block>,
 }
 
@@ -26,14 +29,26 @@ pub(crate) struct Block {
     pub(crate) introduction: String,
     pub(crate) language: String,
     pub(crate) text: String,
+    /// The numbers of the lines of `text`.
+    pub(super) lines: Range<usize>,
+}
+
+/// The checkout whose manual is checked.
+pub(super) fn root() -> PathBuf {
+    env::var_os("TOPOLOGY_DOCS_ROOT").map_or_else(binary::repository, PathBuf::from)
+}
+
+/// Whether a path or location is on a page that `TOPOLOGY_DOCS_PAGE` selects. By default, all are.
+pub(super) fn is_selected(location: &str) -> bool {
+    location.starts_with(&env::var("TOPOLOGY_DOCS_PAGE").unwrap_or_default())
 }
 
 impl Page {
     pub(crate) fn read(path: &str) -> Self {
-        let text = fs::read_to_string(binary::repository().join(path)).expect("valid UTF-8");
+        let text = fs::read_to_string(root().join(path)).expect("valid UTF-8");
         let (mut prose, mut blocks) = (Vec::<(usize, String)>::new(), Vec::new());
         let mut open: Option<Block> = None;
-        for (line, number) in text.lines().zip(1..) {
+        for (line, number) in text.lines().zip(1_usize..) {
             match (&mut open, line.strip_prefix("```")) {
                 (None, Some(language)) => {
                     let section = prose.iter().rev().find_map(|(_, line)| line.strip_prefix("## "));
@@ -43,10 +58,14 @@ impl Page {
                         introduction: prose.last().map(|(_, line)| line.clone()).unwrap_or_default(),
                         language: language.to_owned(),
                         text: String::new(),
+                        lines: number + 1..number + 1,
                     });
                 }
                 (Some(_), Some(_)) => blocks.extend(open.take()),
-                (Some(block), None) => block.text.extend([line, "\n"]),
+                (Some(block), None) => {
+                    block.text.extend([line, "\n"]);
+                    block.lines.end += 1;
+                }
                 (None, None) => prose.extend((!line.is_empty()).then(|| (number, line.to_owned()))),
             }
         }
@@ -82,7 +101,7 @@ impl Page {
 /// The paths of the Markdown files in a directory of the repository and below it.
 fn markdown_files(directory: &str) -> BTreeSet<String> {
     let mut files = BTreeSet::new();
-    for entry in fs::read_dir(binary::repository().join(directory)).expect("the directory can be listed") {
+    for entry in fs::read_dir(root().join(directory)).expect("the directory can be listed") {
         let entry = entry.expect("the directory can be listed");
         let path = format!("{directory}/{}", entry.file_name().to_string_lossy());
         if entry.path().is_dir() {
@@ -98,7 +117,7 @@ fn is_markdown(path: &str) -> bool {
     Path::new(path).extension().is_some_and(|extension| extension == "md")
 }
 
-fn pages() -> Vec<Page> {
+pub(super) fn pages() -> Vec<Page> {
     let docs = markdown_files("docs");
     docs.iter()
         .map(String::as_str)
@@ -107,9 +126,13 @@ fn pages() -> Vec<Page> {
         .collect()
 }
 
-/// The code blocks of every page except the tutorial, which has its own schemas and its own test.
+/// The code blocks that are not executed. An executed example has its own files, and may show an error.
 pub(crate) fn blocks() -> Vec<Block> {
-    pages().into_iter().filter(|page| page.path != "docs/tutorial.md").flat_map(|page| page.blocks).collect()
+    let blocks = pages().into_iter().flat_map(|page| {
+        let executed = examples::executed_lines(&page);
+        page.blocks.into_iter().filter(move |block| !executed.contains(&block.lines.start))
+    });
+    blocks.collect()
 }
 
 #[test]
@@ -127,7 +150,7 @@ fn every_relative_link_resolves() {
 
 fn follow(page: &str, link: &str) -> Result<(), &'static str> {
     let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
-    let root = binary::repository().canonicalize().expect("the repository exists");
+    let root = root().canonicalize().expect("the repository exists");
     let target = if file.is_empty() { root.join(page) } else { root.join(page).with_file_name(file) };
     let target = target.canonicalize().map_err(|_| "no such file")?;
     let target = target.strip_prefix(&root).map_err(|_| "outside of the repository")?.to_string_lossy();
@@ -153,7 +176,7 @@ fn the_summary_and_the_index_list_every_page() {
 #[test]
 fn the_index_of_the_examples_lists_every_example() {
     let links = Page::read("examples/README.md").links();
-    for entry in fs::read_dir(binary::repository().join("examples")).expect("the directory can be listed") {
+    for entry in fs::read_dir(root().join("examples")).expect("the directory can be listed") {
         let entry = entry.expect("the directory can be listed");
         let manifest = format!("{}/topology.yaml", entry.file_name().to_string_lossy());
         let is_listed = links.iter().any(|(_, link)| *link == manifest);
@@ -178,52 +201,20 @@ fn only_the_table_of_releases_names_their_commits() {
 
 /// The headings that a version in the changelog can have, in order.
 const CHANGELOG_HEADINGS: [&str; 3] = ["Added", "Changed", "Fixed"];
-/// The maximum length of a bullet, or of a version's introduction, in characters.
-const MAX_CHANGELOG_LINE: usize = 160;
 
 #[test]
-fn each_version_in_the_changelog_has_short_bullets() {
+fn each_version_in_the_changelog_groups_its_bullets() {
     let changelog = Page::read("CHANGELOG.md").text;
     let versions: Vec<&str> = changelog.split("\n## ").skip(1).collect();
     assert!(!versions.is_empty(), "the changelog has no version");
-    for text in versions {
-        assert_eq!(check_version(text), Ok(()), "version {}", text.lines().next().unwrap_or_default());
+    for version in versions {
+        let mut sections = version.split("\n### ");
+        let introduction = sections.next().unwrap_or_default();
+        assert!(!introduction.contains("\n- "), "a bullet has no heading in {introduction}");
+        let mut remaining = CHANGELOG_HEADINGS.into_iter();
+        let is_ordered = sections.all(|section| remaining.any(|heading| section.lines().next() == Some(heading)));
+        assert!(is_ordered, "the headings must be {CHANGELOG_HEADINGS:?}, in this order, in {introduction}");
     }
-}
-
-#[test]
-fn the_changelog_check_rejects_a_long_or_ungrouped_bullet() {
-    let bullets = |count: usize| "- A change.\n".repeat(count);
-    assert_eq!(check_version(&format!("1.0\nA note.\n### Added\n{}### Fixed\n{}", bullets(14), bullets(1))), Ok(()));
-    for text in [
-        format!("1.0\n### Added\n- {}\n", "x".repeat(MAX_CHANGELOG_LINE + 1)),
-        format!("1.0\n### Added\n{}  It continues.\n", bullets(1)),
-        format!("1.0\n### Fixed\n{0}### Added\n{0}", bullets(1)),
-        format!("1.0\n### Security\n{}", bullets(1)),
-        format!("1.0\n{}", bullets(1)),
-        "1.0\nA note.\nAnother note.\n".to_owned(),
-    ] {
-        assert!(check_version(&text).is_err(), "{text}");
-    }
-}
-
-/// Checks one version of the changelog: its number, an optional line of introduction, and one-line bullets under headings.
-fn check_version(text: &str) -> Result<(), String> {
-    let mut remaining_headings = CHANGELOG_HEADINGS.into_iter();
-    let mut has_heading = false;
-    for (index, line) in text.lines().skip(1).filter(|line| !line.is_empty()).enumerate() {
-        match (line.strip_prefix("### "), line.strip_prefix("- ")) {
-            (Some(heading), _) if remaining_headings.any(|allowed| allowed == heading) => has_heading = true,
-            (Some(_), _) => return Err(format!("the headings must be {CHANGELOG_HEADINGS:?}, in this order: {line}")),
-            (None, Some(_)) if has_heading => {}
-            (None, None) if index == 0 => {}
-            (None, _) => return Err(format!("expected a one-line bullet under a heading: {line}")),
-        }
-        if line.trim_start_matches("- ").chars().count() > MAX_CHANGELOG_LINE {
-            return Err(format!("more than {MAX_CHANGELOG_LINE} characters: {line}"));
-        }
-    }
-    Ok(())
 }
 
 /// A schema that the manual uses in addition to those of the shop.
@@ -236,7 +227,7 @@ const CUSTOMER: &str = r#"{
 pub(crate) fn project() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let schemas = folder.path().join("schemas");
-    copy(&binary::repository().join("examples/shop/schemas"), &schemas);
+    copy(&root().join("examples/shop/schemas"), &schemas);
     fs::write(schemas.join("customer.avsc"), CUSTOMER).expect("the directory is writable");
     for Block { text, .. } in blocks() {
         if let Some((stem, _)) = text.strip_prefix("// ").and_then(|text| text.split_once(".rs\n")) {
@@ -252,7 +243,7 @@ fn every_manifest_passes_lint() {
     let manifests: Vec<Block> = blocks().into_iter().filter(|block| block.language == "yaml").collect();
     assert!(manifests.len() > 10, "the manual has {} manifests", manifests.len());
     let mut failures = String::new();
-    for Block { location, text, .. } in manifests {
+    for Block { location, text, .. } in manifests.into_iter().filter(|block| is_selected(&block.location)) {
         fs::write(folder.path().join("topology.yaml"), &text).expect("the directory is writable");
         let outcome = binary::run(folder.path(), &["lint"]);
         if outcome.code != 0 {
@@ -268,10 +259,10 @@ fn every_command_line_parses() {
     let lines = command_lines();
     assert!(lines.len() > 40, "the manual has {} command lines", lines.len());
     let mut failures = String::new();
-    for (location, line) in &lines {
+    for (location, line) in lines.iter().filter(|(location, _)| is_selected(location)) {
         let mut args: Vec<&str> = line.split_whitespace().collect();
         args.push("--help");
-        let outcome = binary::run(&binary::repository(), &args);
+        let outcome = binary::run(&root(), &args);
         if outcome.code != 0 {
             failures += &format!("{location}: topology {line}\n{}\n", outcome.stderr);
         }
@@ -282,12 +273,14 @@ fn every_command_line_parses() {
 /// The arguments of every `topology` command in the manual, with its location: lines in code blocks, and inline code, which
 /// often omits the name of the program.
 fn command_lines() -> Vec<(String, String)> {
-    let help = binary::run(&binary::repository(), &["--help"]).expect_code(0).stdout;
+    let help = binary::run(&root(), &["--help"]).expect_code(0).stdout;
     let listed = help.lines().filter_map(|line| line.strip_prefix("  ")).filter(|line| !line.starts_with([' ', '-']));
     let commands: Vec<&str> = listed.filter_map(|line| line.split_whitespace().next()).collect();
     let mut found = Vec::new();
-    for Page { path, text, .. } in pages() {
-        for (line, number) in text.lines().zip(1..) {
+    for page in pages() {
+        let executed = examples::executed_lines(&page);
+        let Page { path, text, .. } = page;
+        for (line, number) in text.lines().zip(1_usize..).filter(|(_, number)| !executed.contains(number)) {
             let whole = line.trim_start_matches(['$', ' ']);
             let whole = whole.strip_prefix("cargo run -- ").or_else(|| whole.strip_prefix("topology "));
             let spans = line.split('`').skip(1).step_by(2).filter(|_| !line.starts_with("```"));

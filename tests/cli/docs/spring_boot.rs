@@ -15,8 +15,8 @@ use topology_tests::{poll, ports, project};
 
 use self::system::System;
 use self::traffic::Traffic;
+use super::examples::write_file;
 use super::manual::Page;
-use super::tutorial::write_file;
 use crate::folder::write;
 
 const GUIDE: &str = "docs/guides/spring-boot.md";

@@ -12,8 +12,8 @@ use serde_json::Value;
 use topology_tests::{binary, poll, ports};
 
 use super::TIMEOUT;
+use crate::docs::examples::write_file;
 use crate::docs::manual::{Block, Page};
-use crate::docs::tutorial::write_file;
 
 /// A recipe that runs under `topology up`. Dropping it stops the system.
 pub(super) struct Recipe {
