@@ -192,8 +192,8 @@ pub fn replace_port(frame: &mut [u8], broker: &str, proxy_port: u16) {
 pub fn read_frame(mut stream: &TcpStream) -> io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
-    let mut frame = length.to_vec();
-    frame.resize(4 + u32::from_be_bytes(length) as usize, 0);
+    let mut frame = vec![0; 4 + u32::from_be_bytes(length) as usize];
+    frame[..4].copy_from_slice(&length);
     stream.read_exact(&mut frame[4..]).map(|()| frame)
 }
 

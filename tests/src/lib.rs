@@ -16,6 +16,7 @@
 //! * [`postgres`], [`mariadb`]: database servers.
 //! * [`browser`]: headless Chromium.
 //! * [`mock_server`]: an HTTP server whose responses the test provides.
+//! * [`network`]: proxies that make Kafka and HTTP servers look remote, and count their traffic.
 //! * [`late_requests`]: a Kafka proxy that delivers `EndTxn` requests late.
 //! * [`protocol`], [`latin1_header`]: Kafka requests and records that client libraries cannot send.
 //!
@@ -46,6 +47,7 @@ pub mod late_requests;
 pub mod latin1_header;
 pub mod mariadb;
 pub mod mock_server;
+pub mod network;
 pub mod poll;
 pub mod ports;
 pub mod postgres;

@@ -88,7 +88,7 @@ public class Jobs {
                 KTable<String, String> users = builder.table(inputs[1], Consumed.with(Serdes.String(), Serdes.String()));
                 orders.join(users, (amount, user) -> user + "|" + amount).to(output, Produced.with(Serdes.String(), Serdes.String()));
             }
-            case "filter" -> builder.stream(inputs[0], Consumed.with(Serdes.ByteArray(), Serdes.String()))
+            case "filter", "relay", "relay-64" -> builder.stream(inputs[0], Consumed.with(Serdes.ByteArray(), Serdes.String()))
                 .filter((key, value) -> value.charAt(10) % 2 == 0)
                 .mapValues(value -> value.toUpperCase())
                 .to(output, Produced.with(Serdes.ByteArray(), Serdes.String()));

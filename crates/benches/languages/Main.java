@@ -44,6 +44,8 @@ import topology.runtime.Connection;
 public final class Main {
     private static final int WARM_UP = Integer.parseInt(System.getenv("WARM_UP"));
     private static final int RECORDS = Integer.parseInt(System.getenv("RECORDS"));
+    private static final boolean CLIENT_DEFAULTS = Boolean.parseBoolean(System.getenv("CLIENT_DEFAULTS"));
+    private static final String SERVERS = System.getenv("TOPOLOGY_BOOTSTRAP_SERVERS");
     private static final Instant NOW = Instant.ofEpochMilli(System.currentTimeMillis());
     private static final AtomicInteger HANDLED = new AtomicInteger();
     /** Records are added to the total in steps, so that the threads of a service do not contend for it. */
@@ -93,7 +95,7 @@ public final class Main {
         }
     }
 
-    /** A client with the settings of a generated service, and nothing else of the runtime. */
+    /** A client with its default settings or those of a generated service, and nothing else of the runtime. */
     private static final class HandWritten {
         private final Connection connection = Connection.fromEnvironment();
         private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
@@ -139,7 +141,14 @@ public final class Main {
         void consume(String workload) throws IOException {
             stopOnSignal();
             boolean produces = workload.equals("process");
-            Map<String, Object> properties = connection.consumerProperties("bench-java-" + workload);
+            String group = "bench-java-" + workload;
+            Map<String, Object> required = Map.of(
+                    "bootstrap.servers", SERVERS,
+                    "group.id", group,
+                    "enable.auto.commit", "false",
+                    "auto.offset.reset", "earliest",
+                    "isolation.level", "read_committed");
+            Map<String, Object> properties = CLIENT_DEFAULTS ? required : connection.consumerProperties(group);
             GenericDatumReader<GenericRecord> reader = new GenericDatumReader<>(schema);
             BinaryDecoder decoder = null;
             try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new ByteArrayDeserializer());
@@ -170,7 +179,8 @@ public final class Main {
         }
 
         private KafkaProducer<String, byte[]> producer() {
-            Map<String, Object> properties = connection.producerProperties();
+            Map<String, Object> properties =
+                    CLIENT_DEFAULTS ? Map.of("bootstrap.servers", SERVERS) : connection.producerProperties();
             return new KafkaProducer<>(properties, new StringSerializer(), new ByteArraySerializer());
         }
 

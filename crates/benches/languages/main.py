@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import threading
+import time
 import urllib.request
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -20,6 +21,11 @@ from fastavro import parse_schema, schemaless_reader, schemaless_writer
 WARM_UP, RECORDS = int(os.environ["WARM_UP"]), int(os.environ["RECORDS"])
 MARKS = (WARM_UP, WARM_UP + RECORDS)
 NOW = datetime.now(UTC)
+CLIENT_DEFAULTS = os.environ["CLIENT_DEFAULTS"] == "true"
+# What a client with default settings needs for the guarantees of a generated service.
+SERVERS = {"bootstrap.servers": os.environ["TOPOLOGY_BOOTSTRAP_SERVERS"]}
+PRODUCER = SERVERS | {"enable.idempotence": True, "partitioner": "murmur2_random"}
+CONSUMER = SERVERS | {"enable.auto.commit": False, "auto.offset.reset": "earliest"}
 
 
 def mark() -> None:
@@ -61,7 +67,7 @@ class GeneratedProcess(python_process.Handler):
 
 
 class HandWritten:
-    """A client with the settings of a generated service, and nothing else of the runtime."""
+    """A client with its default settings or those of a generated service, and nothing else of the runtime."""
 
     def __init__(self) -> None:
         url = os.environ["TOPOLOGY_SCHEMA_REGISTRY_URL"] + "/subjects/orders-value/versions/latest"
@@ -85,7 +91,8 @@ class HandWritten:
                 producer.poll(0.01)
 
     def producer(self) -> Producer:
-        return Producer(self.config.producer() | {"delivery.report.only.error": True, "on_delivery": fail})
+        properties = PRODUCER if CLIENT_DEFAULTS else self.config.producer()
+        return Producer(properties | {"delivery.report.only.error": True, "on_delivery": fail})
 
     def produce(self) -> None:
         producer = self.producer()
@@ -107,10 +114,12 @@ class HandWritten:
         self.stopping.wait()
 
     def consume(self, workload: str) -> None:
-        consumer = Consumer(self.config.consumer(f"bench-python-{workload}"))
+        group = f"bench-python-{workload}"
+        consumer = Consumer(CONSUMER | {"group.id": group} if CLIENT_DEFAULTS else self.config.consumer(group))
         consumer.subscribe(["orders"])
         producer = self.producer() if workload == "process" else None
         count = 0
+        next_commit = time.monotonic()
         while not self.stopping.is_set():
             records = consumer.consume(5000, 0.1)
             for record in records:
@@ -125,10 +134,11 @@ class HandWritten:
                 count += 1
                 if count in MARKS:
                     mark()
-            if producer is not None:
-                producer.flush()
-            if records:
+            if records and time.monotonic() > next_commit:
+                if producer is not None:
+                    producer.flush()
                 consumer.commit()
+                next_commit = time.monotonic() + 1
         consumer.close()
 
 

@@ -97,6 +97,21 @@ impl Node {
         admin::create_topics(&self.client(), &[NewTopic::new(topic, partitions, TopicReplication::Fixed(1))]);
     }
 
+    /// The number of partitions of a topic.
+    ///
+    /// # Panics
+    ///
+    /// If the topic does not appear.
+    pub fn partitions(&self, topic: &str) -> i32 {
+        let consumer: BaseConsumer = self.client().create().expect("a client can be created");
+        poll::until("the topic exists", 60, || {
+            let metadata =
+                consumer.fetch_metadata(Some(topic), Duration::from_secs(10)).map_err(|error| error.to_string())?;
+            let counts = metadata.topics()[0].partitions().iter().map(|partition| partition.id() + 1);
+            counts.max().ok_or_else(|| topic.to_owned())
+        })
+    }
+
     /// Deletes topics, and waits until the broker has removed their files.
     ///
     /// # Panics

@@ -24,6 +24,8 @@ topics:
   filtered-exactly: { value: string }
   ticks:    { value: string }
   relayed:  { value: string }
+  wide-ticks:   { key: string, value: string, partitions: 64 }
+  wide-relayed: { key: string, value: string, partitions: 64 }
   relayed-by-key: { key: string, value: string }
   rekeyed-ticks: { value: string }
   joined-ticks:  { value: string }
@@ -41,7 +43,7 @@ topics:
   left:     { key: string, value: long }
 
 producers:
-  filler: { topics: [lines, readings, orders, users, events, ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, baseline-events, baseline-balances] }
+  filler: { topics: [lines, readings, orders, users, events, ticks, wide-ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, baseline-events, baseline-balances] }
 
 aggregates:
   account: { commands: commands, events: decided, state: long, functions: account.rs }
@@ -92,6 +94,13 @@ processors:
       even:  { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
       upper: { from: even, into: string, map: event.to_uppercase() }
       out:   { from: upper, sink: relayed }
+  relay-64:
+    guarantee: exactly_once
+    flow:
+      ticks: { source: wide-ticks }
+      even:  { from: ticks, filter: "event.as_bytes()[10] % 2 == 0" }
+      upper: { from: even, into: string, map: event.to_uppercase() }
+      out:   { from: upper, sink: wide-relayed }
   relay-rekeyed:
     flow:
       ticks:     { source: rekeyed-ticks }
@@ -156,4 +165,4 @@ processors:
       others:  { from: last, sink: left }
 
 consumers:
-  reader: { topics: [words, sums, regrouped, sold, filtered, filtered-exactly, relayed, relayed-by-key, left, decided, opened, baseline-events, baseline-balances] }
+  reader: { topics: [words, sums, regrouped, sold, filtered, filtered-exactly, relayed, wide-relayed, relayed-by-key, left, decided, opened, baseline-events, baseline-balances] }

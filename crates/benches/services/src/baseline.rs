@@ -1,4 +1,4 @@
-//! The baseline: the same workloads written directly on `rdkafka`, and tuned for speed.
+//! The baseline: the same workloads written directly on `rdkafka`.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use rdkafka::message::Message;
 use rdkafka::producer::{BaseProducer, BaseRecord, FutureProducer, FutureRecord, Producer};
 use shop_events::Payment;
 use topology_bench::meter::Meter;
+use topology_bench::remote;
 
 use crate::events::{COUNT, order, payment};
 use crate::senders;
@@ -35,7 +36,7 @@ pub(crate) fn run(workload: &str) -> ExitCode {
 fn produce() {
     let (producer, mut buffer) = (producer(), Vec::new());
     let meter = Meter::begin(std::process::id());
-    for number in 0..COUNT {
+    for number in 0..*COUNT {
         let order = order(number);
         buffer.clear();
         buffer.extend_from_slice(&ORDER);
@@ -52,7 +53,7 @@ fn produce() {
 async fn send_and_wait() {
     let mut config = producer_config();
     // As in generated services: with more requests in flight, an idempotent client busy-polls between small batches.
-    config.set("max.in.flight.requests.per.connection", "1");
+    tune(&mut config, &[("max.in.flight.requests.per.connection", "1")]);
     let producer: FutureProducer = config.create().expect("a client can be created");
     producer.client().fetch_metadata(Some("orders"), TIMEOUT).expect("the cluster responds");
     let sender = |numbers: std::ops::Range<u32>| {
@@ -72,7 +73,7 @@ async fn send_and_wait() {
 fn consume() {
     let consumer = consumer("payments");
     let (mut count, mut meter) = (0, None);
-    while count < COUNT {
+    while count < *COUNT {
         let Some(Ok(message)) = consumer.poll(Duration::from_millis(100)) else { continue };
         let payment: Payment = decode(&message);
         if payment.amount > 0.0 {
@@ -124,22 +125,31 @@ fn client() -> ClientConfig {
     config
 }
 
+/// Applies settings for speed on loopback. On a remote cluster, the baseline has librdkafka's defaults.
+fn tune(config: &mut ClientConfig, settings: &[(&str, &str)]) {
+    if !remote::is_enabled() {
+        for &(name, value) in settings {
+            config.set(name, value);
+        }
+    }
+}
+
 fn producer() -> BaseProducer {
     producer_config().create().expect("a client can be created")
 }
 
 fn producer_config() -> ClientConfig {
     let mut config = client();
-    config.set("enable.idempotence", "true").set("partitioner", "murmur2_random").set("linger.ms", "5");
-    config.set("compression.type", "lz4").set("queue.buffering.max.messages", "50000");
+    config.set("enable.idempotence", "true").set("partitioner", "murmur2_random");
+    tune(&mut config, &[("compression.type", "lz4"), ("queue.buffering.max.messages", "50000")]);
     config
 }
 
 fn consumer(topic: &str) -> BaseConsumer {
     let mut config = client();
     config.set("group.id", format!("baseline-{}", std::process::id())).set("auto.offset.reset", "earliest");
-    config.set("enable.auto.commit", "true").set("auto.commit.interval.ms", "1000");
-    config.set("partition.assignment.strategy", "cooperative-sticky").set("queued.max.messages.kbytes", "16384");
+    tune(&mut config, &[("auto.commit.interval.ms", "1000"), ("queued.max.messages.kbytes", "16384")]);
+    tune(&mut config, &[("partition.assignment.strategy", "cooperative-sticky")]);
     let consumer: BaseConsumer = config.create().expect("a client can be created");
     consumer.subscribe(&[topic]).expect("the subscription is valid");
     consumer

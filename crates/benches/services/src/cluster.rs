@@ -11,6 +11,7 @@ use rdkafka::metadata::MetadataTopic;
 use serde_json::json;
 use shop_events::{Order, Payment};
 use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::remote;
 use topology_tests::poll;
 use topology_tests::registry::Registry;
 
@@ -46,8 +47,11 @@ impl Cluster {
     }
 
     /// The environment variables that connect a service to this cluster.
-    pub(crate) fn environment(&self) -> [(&'static str, &str); 2] {
-        [("TOPOLOGY_BOOTSTRAP_SERVERS", &self.brokers.servers), ("TOPOLOGY_SCHEMA_REGISTRY_URL", &self.registry.url)]
+    pub(crate) fn environment(&self) -> [(&'static str, String); 2] {
+        [
+            ("TOPOLOGY_BOOTSTRAP_SERVERS", remote::kafka(&self.brokers.servers)),
+            ("TOPOLOGY_SCHEMA_REGISTRY_URL", remote::http(&self.registry.url)),
+        ]
     }
 
     /// The number of records in a topic.

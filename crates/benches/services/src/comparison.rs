@@ -7,13 +7,12 @@ use std::time::{Duration, Instant};
 
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::process::Process;
+use topology_bench::remote;
 
 use crate::ROLE;
 use crate::cluster::Cluster;
 use crate::events::COUNT;
 
-/// The number of runs of each side.
-pub(crate) const PAIRS: usize = 5;
 /// The timeout of one run.
 const TIMEOUT: Duration = Duration::from_mins(2);
 /// The names of the two sides in [`ROLE`].
@@ -53,18 +52,18 @@ impl Workload {
 }
 
 /// Measures a workload, and returns its row of the report.
-pub(crate) fn run(cluster: &Cluster, workload: Workload) -> String {
+pub(crate) fn run(cluster: &Cluster, workload: Workload, rounds: u32) -> String {
     prepare(cluster, workload);
     let pairs: Vec<[Cost; 2]> =
-        (0..PAIRS).map(|_| [BASELINE, GENERATED].map(|side| measure(cluster, workload, side))).collect();
+        (0..rounds).map(|_| [BASELINE, GENERATED].map(|side| measure(cluster, workload, side))).collect();
     let median = |figure: &dyn Fn(&[Cost; 2]) -> f64| {
         let mut figures: Vec<f64> = pairs.iter().map(figure).collect();
         figures.sort_by(f64::total_cmp);
-        figures[PAIRS / 2]
+        figures[figures.len() / 2]
     };
     let side = |side: usize| {
-        let rate = median(&|pair| f64::from(COUNT) / pair[side].seconds / 1000.0);
-        let cpu = median(&|pair| pair[side].cpu_seconds * 1e6 / f64::from(COUNT));
+        let rate = median(&|pair| f64::from(*COUNT) / pair[side].seconds / 1000.0);
+        let cpu = median(&|pair| pair[side].cpu_seconds * 1e6 / f64::from(*COUNT));
         format!("{rate:>7.0}  {cpu:>7.2} {:>4.0}", median(&|pair| pair[side].peak_megabytes))
     };
     let rate = median(&|[baseline, generated]| baseline.seconds / generated.seconds);
@@ -79,7 +78,7 @@ fn prepare(cluster: &Cluster, workload: Workload) {
         Workload::Consume | Workload::Batch => ("payments", Workload::Process),
         Workload::Process => ("orders", Workload::Produce),
     };
-    while cluster.records(topic) < i64::from(COUNT) {
+    while cluster.records(topic) < i64::from(*COUNT) {
         prepare(cluster, filler);
         measure(cluster, filler, BASELINE);
     }
@@ -91,10 +90,12 @@ fn measure(cluster: &Cluster, workload: Workload, side: &str) -> Cost {
     }
     let before = cluster.records("payments");
     let mut child = Running::start(cluster, workload, side);
-    match workload {
+    let cost = match workload {
         Workload::Process => measure_processor(cluster, &child, before),
         Workload::Produce | Workload::Send | Workload::Consume | Workload::Batch => child.reported_cost(),
-    }
+    };
+    remote::print_traffic(side);
+    cost
 }
 
 /// Measures a processor from its first output record until it has written the output of [`COUNT`] orders.
@@ -108,7 +109,7 @@ fn measure_processor(cluster: &Cluster, child: &Running, before: i64) -> Cost {
     while written() == 0 {}
     let meter = Meter::begin(child.0.id());
     // Six of ten orders are paid.
-    while written() < i64::from(COUNT) / 10 * 6 {}
+    while written() < i64::from(*COUNT) / 10 * 6 {}
     meter.end()
 }
 
@@ -119,6 +120,7 @@ impl Running {
     fn start(cluster: &Cluster, workload: Workload, side: &str) -> Self {
         let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
         command.env(ROLE, format!("{side} {}", workload.name())).envs(cluster.environment());
+        command.args(std::env::args().skip(1));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
         Self(Process::spawn(&mut command).with_grace(Duration::from_secs(5)))
     }

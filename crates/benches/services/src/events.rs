@@ -1,11 +1,16 @@
 //! The records that both sides produce and consume.
 
+use std::sync::LazyLock;
 use std::time::SystemTime;
 
 use shop_events::{Line, Order, Payment, Region, Status, TimestampMillis};
+use topology_bench::options;
+
+use crate::senders::TASKS;
 
 /// The number of records in each run.
-pub(crate) const COUNT: u32 = 1_000_000;
+pub(crate) static COUNT: LazyLock<u32> =
+    LazyLock::new(|| options::records().unwrap_or(1_000_000).next_multiple_of(TASKS));
 
 /// The order with this number, which encodes to 127 bytes. Six of ten orders are paid.
 pub(crate) fn order(number: u32) -> Order {

@@ -28,7 +28,7 @@ pub(crate) fn run(workload: &str) -> ExitCode {
 
 async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerError> {
     let meter = Meter::begin(std::process::id());
-    for number in 0..COUNT {
+    for number in 0..*COUNT {
         let order = order(number);
         checkout.queue_orders(&order.id, &order).await?;
     }
@@ -73,7 +73,7 @@ impl Counting {
         if before == 0 && count > 0 {
             drop(self.meter.set(Meter::begin(std::process::id())));
         }
-        if before < COUNT && before + count >= COUNT {
+        if before < *COUNT && before + count >= *COUNT {
             self.meter.get().expect("the first record started the meter").report();
         }
     }

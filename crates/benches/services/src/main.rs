@@ -1,5 +1,6 @@
 //! Compares generated services with the same workloads on plain `rdkafka`, on the embedded cluster and on Apache Kafka.
-//! Both sides use the same librdkafka, events, codec, wire format and settings, and their runs alternate.
+//! Both sides use the same librdkafka, events, codec, wire format and settings, and their runs alternate. With
+//! `--rtt=MS`, plain `rdkafka` has its default settings instead.
 //!
 //! If [`ROLE`] is set, this binary runs one side of a workload. Otherwise it is the driver, which starts the clusters
 //! and runs both sides. Arguments name the workloads and the clusters (`embedded`, `kafka`); the default is all of
@@ -16,6 +17,7 @@ mod senders;
 use std::process::{Command, ExitCode};
 
 use topology_bench::cluster::{ClusterUnderTest, Start};
+use topology_bench::options;
 
 use cluster::Cluster;
 use comparison::Workload;
@@ -31,23 +33,14 @@ fn main() -> ExitCode {
             None => ExitCode::FAILURE,
         };
     }
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let is_wanted = |name: &str| {
-        !Workload::ALL.iter().any(|workload| args.contains(&workload.name().to_owned()))
-            || args.contains(&name.to_owned())
-    };
+    let rounds = options::rounds().unwrap_or(5);
     let clusters: [(&str, Start); 2] = [("embedded", embedded), ("kafka", ClusterUnderTest::kafka)];
-    let is_named = |name: &str| args.iter().any(|arg| arg == name);
-    let has_selection = clusters.iter().any(|(name, _)| is_named(name));
-    for (name, start) in clusters {
-        if has_selection && !is_named(name) {
-            continue;
-        }
+    for (_, start) in options::select(&clusters, |(name, _)| name) {
         let cluster = Cluster::new(start().0);
-        println!("\n{}: {} records each, medians of {} pairs", cluster.name(), events::COUNT, comparison::PAIRS);
+        println!("\n{}: {} records each, medians of {rounds} pairs", cluster.name(), *events::COUNT);
         println!("{}", comparison::HEADER);
-        for workload in Workload::ALL.into_iter().filter(|workload| is_wanted(workload.name())) {
-            println!("{}", comparison::run(&cluster, workload));
+        for workload in options::select(&Workload::ALL, Workload::name) {
+            println!("{}", comparison::run(&cluster, workload, rounds));
         }
     }
     ExitCode::SUCCESS

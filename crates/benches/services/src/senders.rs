@@ -9,7 +9,7 @@ use topology_bench::meter::Meter;
 use crate::events::COUNT;
 
 /// The number of tasks, and therefore of calls in flight.
-const TASKS: u32 = 1000;
+pub(crate) const TASKS: u32 = 1000;
 
 /// The runtime that `#[tokio::main]` creates.
 pub(crate) fn runtime() -> Runtime {
@@ -18,7 +18,7 @@ pub(crate) fn runtime() -> Runtime {
 
 /// Divides the order numbers among the tasks, and reports the cost of sending all orders.
 pub(crate) async fn measure<F: Future<Output = ()> + Send + 'static>(send: impl Fn(Range<u32>) -> F) {
-    let (meter, share) = (Meter::begin(std::process::id()), COUNT / TASKS);
+    let (meter, share) = (Meter::begin(std::process::id()), *COUNT / TASKS);
     let tasks: JoinSet<()> = (0..TASKS).map(|task| send(task * share..(task + 1) * share)).collect();
     tasks.join_all().await;
     meter.report();

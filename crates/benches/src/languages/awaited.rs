@@ -7,9 +7,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use topology_bench::cli;
 use topology_bench::cluster::ClusterUnderTest;
-use topology_bench::{cli, latency};
 use topology_tests::binary::{repository, target};
+use topology_tests::network::{Delays, Network};
 use topology_tests::project;
 use topology_tests::registry::Registry;
 
@@ -40,5 +41,6 @@ pub(crate) fn run() {
 
     let mut program = Command::new(folder.join("target/venv/bin/python"));
     program.args(["services/web/main.py", &cluster.servers, &ROUND_TRIP.as_secs_f64().to_string()]);
-    print!("\n{}", execute(&mut program, &latency::add(&cluster.servers, ROUND_TRIP)));
+    let network = Network::new(Delays { round_trip: ROUND_TRIP, ..Delays::default() });
+    print!("\n{}", execute(&mut program, &network.kafka(&cluster.servers)));
 }

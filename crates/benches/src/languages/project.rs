@@ -6,8 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use topology_bench::cli;
 use topology_bench::node::KEEP_COMPILER_THREADS;
+use topology_bench::{cli, remote};
 use topology_tests::binary::{repository, target};
 use topology_tests::project;
 
@@ -25,6 +25,15 @@ pub(crate) enum Side {
     Generated,
 }
 
+impl Side {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::HandWritten => "hand-written",
+            Self::Generated => "generated",
+        }
+    }
+}
+
 impl Language {
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -36,6 +45,8 @@ impl Language {
     /// The measured records of a run. Half as many warm it up, and a JVM needs two million to compile its hot code.
     pub(crate) fn records(self) -> u32 {
         match self {
+            // With its defaults, librdkafka would prefetch a shorter run during the warm-up.
+            Self::Python if remote::is_enabled() => 400_000,
             Self::Python => 60_000,
             Self::Java => 4_000_000,
         }
@@ -94,11 +105,10 @@ impl Project {
                 command.arg(format!("services/{service}/target/service.jar"));
             }
         }
-        let side = match side {
-            Side::HandWritten => "hand-written",
-            Side::Generated => "generated",
-        };
-        command.args([side, workload]).current_dir(&self.folder).envs(self.variables.clone());
+        command.args([side.name(), workload]).current_dir(&self.folder).envs(self.variables.clone());
+        let [(servers_variable, servers), (registry_variable, registry), _] = &self.variables;
+        command.env(servers_variable, remote::kafka(servers)).env(registry_variable, remote::http(registry));
+        command.env("CLIENT_DEFAULTS", remote::is_enabled().to_string());
         command.env_remove("TOPOLOGY_BIN");
         command
     }

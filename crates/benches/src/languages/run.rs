@@ -7,7 +7,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use topology_bench::meter;
 use topology_bench::process::Process;
@@ -19,6 +19,8 @@ const GRACE: Duration = Duration::from_secs(20);
 
 /// The cost of one run.
 pub(crate) struct Usage {
+    /// Records per second.
+    pub(crate) rate: f64,
     /// The CPU time of all threads for one measured record.
     pub(crate) cpu_micros: f64,
     pub(crate) peak_megabytes: f64,
@@ -34,13 +36,17 @@ pub(crate) fn measure(command: &mut Command, records: u32) -> Usage {
     let (sender, marks) = mpsc::channel();
     thread::spawn(move || {
         let mut marks = BufReader::new(stdout).lines().map_while(Result::ok).filter(|line| line == "mark");
-        marks.try_for_each(|_| sender.send(meter::cpu_seconds(pid) - meter::thread_cpu_seconds(pid, JIT_THREADS)))
+        marks.try_for_each(|_| {
+            sender.send((Instant::now(), meter::cpu_seconds(pid) - meter::thread_cpu_seconds(pid, JIT_THREADS)))
+        })
     });
     let mark =
         || marks.recv_timeout(MARK_TIMEOUT).unwrap_or_else(|error| panic!("{command:?} prints no mark: {error}"));
-    let (start, end) = (mark(), mark());
+    let (start, cpu_at_start) = mark();
+    let (end, cpu_at_end) = mark();
     Usage {
-        cpu_micros: (end - start) * 1e6 / f64::from(records),
+        rate: f64::from(records) / (end - start).as_secs_f64(),
+        cpu_micros: (cpu_at_end - cpu_at_start) * 1e6 / f64::from(records),
         peak_megabytes: meter::peak_megabytes(pid),
         records: warm_up + records,
     }

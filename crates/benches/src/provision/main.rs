@@ -1,5 +1,5 @@
 //! Measures `apply`, `plan` and `import` on a large system, and compares `apply` with creating one resource per
-//! request. The job `connectors` measures them on a Kafka Connect worker.
+//! request. The job `connectors` measures them on a Kafka Connect worker. With `--rtt=MS`, [`round_trips`] runs instead.
 //!
 //! Each measurement is a whole `topology` process, as a user would run it.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
@@ -7,9 +7,11 @@
 mod connectors;
 mod one_by_one;
 mod process;
+mod round_trips;
 mod system;
 
 use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::{options, remote};
 use topology_tests::registry::Registry;
 
 use process::{Cost, median, topology};
@@ -22,14 +24,16 @@ const READ_ONLY_RUNS: usize = 5;
 const APPLY_RUNS: usize = 3;
 
 fn main() {
-    let on_kafka = std::env::args().any(|argument| argument == "kafka");
-    let start = if on_kafka { ClusterUnderTest::kafka } else { ClusterUnderTest::embedded };
-    let is_named = |job: &str| std::env::args().any(|argument| argument == job);
-    if is_named("resources") || !is_named("connectors") {
+    let start = if options::has("kafka") { ClusterUnderTest::kafka } else { ClusterUnderTest::embedded };
+    if remote::is_enabled() {
+        round_trips::measure(&start().0);
+        return;
+    }
+    if options::has("resources") || !options::has("connectors") {
         measure_large_system(&start().0);
         compare_apply(|| start().0);
     }
-    if is_named("connectors") || !is_named("resources") {
+    if options::has("connectors") || !options::has("resources") {
         connectors::measure(&start().0);
     }
 }

@@ -119,4 +119,11 @@ impl Job {
             outcome: Outcome::LastOfKey,
         },
     ];
+
+    /// The same job with another number of records in its first input.
+    pub(crate) fn with_records(self, records: u32) -> Self {
+        let table_records = self.input_records - self.records;
+        let peer_records = (self.peer_records - table_records) / self.records * records + table_records;
+        Self { records, input_records: records + table_records, peer_records, ..self }
+    }
 }

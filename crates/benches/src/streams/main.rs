@@ -1,7 +1,7 @@
 //! Compares generated stream processors with Kafka Streams, on the same jobs and records and one Apache Kafka broker.
 //!
-//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `merge-latency`, `restore`, `disk`,
-//! `aggregates` and `migrate`. Without any, all run. Only the services of these jobs are built.
+//! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `latency-64`, `merge-latency`, `restore`,
+//! `disk`, `aggregates` and `migrate`. Without any, all run. Only the services of these jobs are built.
 //!
 //! A service is measured from when it has joined its group, and Kafka Streams from its first record, each until all
 //! output is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
@@ -18,11 +18,14 @@ mod runner;
 
 use topology_bench::meter::Cost;
 use topology_bench::node::Node;
+use topology_bench::options::{self, is_selected};
+use topology_bench::remote;
 
 use job::{Job, REKEYED};
 use runner::{Application, Peer, Service};
 
 const LATENCY: &str = "latency";
+const WIDE_LATENCY: &str = "latency-64";
 const MERGE_LATENCY: &str = "merge-latency";
 const RESTORE: &str = "restore";
 const DISK: &str = "disk";
@@ -30,8 +33,9 @@ const AGGREGATES: &str = "aggregates";
 const STAGES: &str = "stages";
 const ALONE: &str = "--alone";
 
-/// The service whose latency is measured.
+/// The services whose latency is measured, with 3 and with 64 partitions.
 const RELAY: &str = "relay";
+const WIDE_RELAY: &str = "relay-64";
 
 /// Services that merge their inputs by event time, each with its input topic. The first has traffic in every partition,
 /// and the second joins an idle table.
@@ -39,21 +43,20 @@ const MERGING: [(&str, &str); 2] = [("relay-rekeyed", "rekeyed-ticks"), ("relay-
 
 const LATENCY_HEADING: &str = "\nexactly once, 1,000 records/s                 p50       p99";
 
-/// How often each side of a job runs.
+/// How often each side of a job runs by default.
 const ROUNDS: u32 = 3;
 
 fn main() {
-    let (options, args): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|arg| arg.starts_with("--"));
-    let has_peer = !options.iter().any(|option| option == ALONE);
-    let is_wanted = |name: &str| args.is_empty() || args.iter().any(|arg| arg == name);
-    if is_wanted(migrate::NAME) {
-        migrate::run(&options);
+    let args: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with("--")).collect();
+    let has_peer = !options::has(ALONE);
+    if is_selected(migrate::NAME) {
+        migrate::run();
     }
     if args == [migrate::NAME] {
         return;
     }
-    runner::build(&services(is_wanted));
-    if is_wanted(STAGES) {
+    runner::build(&services());
+    if is_selected(STAGES) {
         runner::measure_stages();
     }
     if args.iter().all(|arg| arg == STAGES) && !args.is_empty() {
@@ -61,7 +64,7 @@ fn main() {
     }
     let node = Node::start();
     runner::prepare(&node);
-    let jobs: Vec<Job> = Job::ALL.into_iter().filter(|job| is_wanted(job.name)).collect();
+    let jobs: Vec<Job> = Job::ALL.into_iter().filter(|job| is_selected(job.name)).collect();
     let mut filled: Vec<&str> = Vec::new();
     if !jobs.is_empty() {
         println!("\n{:>57}   CPU s/M     MB |  rate x  CPU x  memory x", "k/s (range)");
@@ -73,41 +76,46 @@ fn main() {
                 filled.push(topic);
             }
         }
+        let job = job.with_records(options::records().unwrap_or(job.records));
         run(&node, &if has_peer { job } else { Job { guarantees: &[], ..job } });
     }
-    if is_wanted(LATENCY) {
-        latency(&node);
+    if is_selected(LATENCY) {
+        latency(&node, RELAY, ["ticks", "peer-ticks"], "relayed");
     }
-    if is_wanted(MERGE_LATENCY) {
+    if is_selected(WIDE_LATENCY) {
+        latency(&node, WIDE_RELAY, latency::WIDE_INPUTS, "wide-relayed");
+    }
+    if is_selected(MERGE_LATENCY) {
         merge_latency(&node);
     }
-    if is_wanted(RESTORE) || is_wanted(DISK) {
+    if is_selected(RESTORE) || is_selected(DISK) {
         records::fill(&node, "members");
     }
-    if is_wanted(RESTORE) {
+    if is_selected(RESTORE) {
         restore::run(&node);
     }
-    if is_wanted(DISK) {
+    if is_selected(DISK) {
         disk::run(&node, has_peer);
     }
-    if is_wanted(AGGREGATES) {
+    if is_selected(AGGREGATES) {
         aggregates::run(&node);
     }
 }
 
 /// The services that the selected jobs need.
-fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
-    let others: [(&str, &[&'static str]); 6] = [
+fn services() -> Vec<&'static str> {
+    let others: [(&str, &[&'static str]); 7] = [
         (STAGES, &[STAGES]),
         (LATENCY, &[RELAY]),
+        (WIDE_LATENCY, &[WIDE_RELAY]),
         (MERGE_LATENCY, &MERGING.map(|(service, _)| service)),
         (RESTORE, &[restore::NAME]),
         (DISK, &disk::SERVICES),
         (AGGREGATES, &aggregates::SERVICES),
     ];
-    let mut names: Vec<&'static str> = Job::ALL.iter().map(|job| job.name).filter(|name| is_wanted(name)).collect();
+    let mut names: Vec<&'static str> = Job::ALL.iter().map(|job| job.name).filter(|name| is_selected(name)).collect();
     for (job, used) in others {
-        if is_wanted(job) {
+        if is_selected(job) {
             names.extend_from_slice(used);
         }
     }
@@ -119,11 +127,12 @@ fn services(is_wanted: impl Fn(&str) -> bool) -> Vec<&'static str> {
 fn run(node: &Node, job: &Job) {
     let mut costs: Vec<Vec<Cost>> = vec![Vec::new(); 1 + job.guarantees.len()];
     let mut expected = (job.name == REKEYED).then(|| records::rekeyed_digest(node));
-    for round in 1..=ROUNDS {
+    for round in 1..=options::rounds().unwrap_or(ROUNDS) {
         if round > 1 {
             runner::reset(node, job.name);
         }
         costs[0].push(Service::start(node, job.name).cost(job.input_records));
+        remote::print_traffic(job.name);
         let written = records::digest(node, job.output, job.outcome);
         let expected = *expected.get_or_insert(written);
         assert_eq!(written, expected.repeated(round, job.outcome), "each round writes the expected results once more");
@@ -131,6 +140,7 @@ fn run(node: &Node, job: &Job) {
             let mut peer =
                 Peer::start(node, Application { job: job.peer, guarantee, round }, job.inputs, job.peer_records);
             costs[index].push(peer.cost());
+            remote::print_traffic("Kafka Streams");
             assert_eq!(
                 records::digest(node, &peer.output, job.outcome),
                 expected,
@@ -176,17 +186,19 @@ fn row(job: &Job, rounds: &[Cost]) -> String {
     format!("{rates:>16} {:>9.2} {:>6.0}", cost.cpu_seconds * 1e6 / records, cost.peak_megabytes)
 }
 
-fn latency(node: &Node) {
+/// Kafka Streams gets its own input topic, because it would otherwise also read the records of the service's run.
+fn latency(node: &Node, name: &'static str, [input, peer_input]: [&'static str; 2], output: &str) {
     println!("{LATENCY_HEADING}");
-    let service = Service::start(node, RELAY);
+    let service = Service::start(node, name);
     runner::wait_ready(&service);
-    print_latency(RELAY, latency::measure(node, "ticks", "relayed"));
+    print_latency(name, latency::measure(node, input, output));
     drop(service);
-    // Kafka Streams gets its own input topic, because it would otherwise also read the records of the run above.
-    let input = "peer-ticks";
-    node.create(input);
-    let peer = Peer::start(node, Application { job: "filter", guarantee: "exactly_once_v2", round: 0 }, &[input], 0);
-    print_latency("  Kafka Streams", latency::measure(node, input, &peer.output));
+    if options::has(ALONE) {
+        return;
+    }
+    node.create_with(peer_input, node.partitions(input));
+    let peer = Peer::start(node, Application { job: name, guarantee: "exactly_once_v2", round: 0 }, &[peer_input], 0);
+    print_latency("  Kafka Streams", latency::measure(node, peer_input, &peer.output));
 }
 
 /// Prints the latency of stages that wait for watermarks, with the default `max_producer_delay`.
@@ -201,4 +213,5 @@ fn merge_latency(node: &Node) {
 
 fn print_latency(name: &str, found: latency::Latency) {
     println!("{name:<40} {:>5.0} ms {:>6.0} ms", found.median, found.p99);
+    remote::print_traffic(name.trim());
 }

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use rdkafka::message::Message as _;
 use rdkafka::topic_partition_list::Offset;
 use topology_bench::node::Node;
+use topology_bench::options;
 
 use crate::records;
 use crate::runner::Service;
@@ -33,10 +34,9 @@ struct Arrivals {
 }
 
 /// Takes the options `--keys=N` and `--disk`.
-pub(crate) fn run(options: &[String]) {
-    let keys = options.iter().find_map(|option| option.strip_prefix("--keys="));
-    let keys = keys.map_or(DEFAULT_KEYS, |keys| keys.parse().expect("`--keys=` is followed by a number"));
-    let store = if options.iter().any(|option| option == "--disk") { "disk" } else { "memory" };
+pub(crate) fn run() {
+    let keys = options::number("--keys").map_or(DEFAULT_KEYS, |keys| keys as usize);
+    let store = if options::has("--disk") { "disk" } else { "memory" };
     let node = Node::start();
     let mut project = Project::new(&node);
     project.edit(store);

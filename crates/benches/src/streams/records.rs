@@ -12,6 +12,7 @@ use rdkafka::message::Message;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_bench::node::Node;
+use topology_bench::options;
 
 use crate::job::{COMMANDS, EVENTS, HISTORY, LINES, MEMBERS, ORDERS, OWNERS, Outcome, READINGS, USERS, WORDS};
 
@@ -38,15 +39,15 @@ pub(crate) fn fill(node: &Node, topic: &str) {
     let hour = (i64::try_from(now).expect("the timestamp fits in an i64") / MINUTE - 60) * MINUTE;
     let mut rng = Rng::with_seed(u64::from(topic.as_bytes()[0]));
     let count = match topic {
-        "lines" => LINES,
-        "readings" => READINGS,
-        "orders" => ORDERS,
+        "lines" => options::records().unwrap_or(LINES),
+        "readings" => options::records().unwrap_or(READINGS),
+        "orders" => options::records().unwrap_or(ORDERS),
         "users" => USERS,
         "members" => MEMBERS,
         "commands" => COMMANDS,
         "openings" => OWNERS,
         "history" => HISTORY,
-        _ => EVENTS,
+        _ => options::records().unwrap_or(EVENTS),
     };
     for number in 0..count {
         let time = hour + i64::from(number) * 60 * MINUTE / i64::from(count);
@@ -150,13 +151,13 @@ impl Digest {
     }
 }
 
-/// A `read_committed` consumer of a topic's three partitions, with `PartitionEOF` events enabled.
+/// A `read_committed` consumer of all partitions of a topic, with `PartitionEOF` events enabled.
 pub(crate) fn reader(node: &Node, topic: &str, from: Offset) -> BaseConsumer {
     let mut config = node.client();
     config.set("group.id", "reader").set("enable.auto.commit", "false").set("enable.partition.eof", "true");
     let consumer: BaseConsumer = config.create().expect("a client can be created");
     let mut partitions = TopicPartitionList::new();
-    for partition in 0..3 {
+    for partition in 0..node.partitions(topic) {
         partitions.add_partition_offset(topic, partition, from).expect("the offset is valid");
     }
     consumer.assign(&partitions).expect("the partitions can be assigned");

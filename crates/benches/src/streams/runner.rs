@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use topology_bench::meter::{Cost, Meter};
 use topology_bench::node::Node;
 use topology_bench::process::Process;
-use topology_bench::{cli, generated};
+use topology_bench::{cli, generated, remote};
 use topology_tests::binary::{repository, target};
 use topology_tests::kafka::distribution;
 use topology_tests::{jars, poll, ports};
@@ -102,7 +102,7 @@ impl Service {
 
     pub(crate) fn spawn(node: &Node, name: &str, mut command: Command) -> Self {
         let address = ports::free_address().to_string();
-        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", &node.server).env("TOPOLOGY_HTTP_LISTEN", &address);
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", remote::kafka(&node.server)).env("TOPOLOGY_HTTP_LISTEN", &address);
         let log = fs::File::create(node.folder().join(name)).expect("a temporary directory is writable");
         let process = Process::spawn(command.stdin(Stdio::null()).stderr(log)).with_grace(Duration::from_secs(10));
         let meter = Meter::begin(process.id());
@@ -177,10 +177,10 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    /// Creates the output topic and starts Kafka Streams. The application closes after processing `count` records, or
-    /// keeps running if `count` is 0.
+    /// Creates the output topic with as many partitions as the first input, and starts Kafka Streams. The application
+    /// closes after processing `count` records, or keeps running if `count` is 0.
     pub(crate) fn start(node: &Node, application: Application, inputs: &[&str], count: u32) -> Self {
-        node.create(&format!("{}-out", application.id()));
+        node.create_with(&format!("{}-out", application.id()), node.partitions(inputs[0]));
         Self::start_again(node, application, inputs, count)
     }
 
@@ -191,7 +191,7 @@ impl Peer {
         let output = format!("{id}-out");
         let path = std::env::join_paths([jars::folder().join("*"), classes()]).expect("the paths contain no colon");
         let mut command = Command::new(&distribution().java.program);
-        command.arg("-cp").arg(path).args(["Jobs", &node.server, job, guarantee, &id]);
+        command.arg("-cp").arg(path).args(["Jobs", &remote::kafka(&node.server), job, guarantee, &id]);
         command.arg(node.folder().join("state")).args([&count.to_string(), &output]).args(inputs);
         Self::of(command, output)
     }

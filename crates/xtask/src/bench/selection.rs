@@ -7,15 +7,44 @@ const BENCHMARKS: [(&str, &[&str]); 12] = [
     ("lint", &["manifest", "lsp", "plan"]),
     ("codec", &[]),
     ("broker", &["embedded", "kafka"]),
-    ("services", &["produce", "process", "consume", "batch", "send", "embedded", "kafka"]),
-    ("languages", &["python", "java", "await"]),
+    ("services", SERVICES),
+    ("languages", LANGUAGES),
     ("streams", STREAMS),
     ("nexmark", NEXMARK),
     ("schema", &["engine", "against"]),
     ("registry", &["start", "failover", "lookups", "registrations"]),
     ("console", &["polling", "memory", "graph", "scan", "kafka"]),
-    ("provision", &["resources", "connectors", "kafka"]),
+    ("provision", &["resources", "connectors", "kafka", "--rtt=N", "--traffic"]),
     ("up", &["shop", "rust", "python"]),
+];
+
+const SERVICES: &[&str] = &[
+    "produce",
+    "process",
+    "consume",
+    "batch",
+    "send",
+    "embedded",
+    "kafka",
+    "--rtt=N",
+    "--produce-delay=N",
+    "--traffic",
+    "--rounds=N",
+    "--records=N",
+];
+
+const LANGUAGES: &[&str] = &[
+    "python",
+    "java",
+    "await",
+    "produce",
+    "consume",
+    "process",
+    "--rtt=N",
+    "--produce-delay=N",
+    "--traffic",
+    "--rounds=N",
+    "--records=N",
 ];
 
 const STREAMS: &[&str] = &[
@@ -27,6 +56,7 @@ const STREAMS: &[&str] = &[
     "wordcount",
     "stages",
     "latency",
+    "latency-64",
     "merge-latency",
     "restore",
     "disk",
@@ -35,6 +65,11 @@ const STREAMS: &[&str] = &[
     "--alone",
     "--disk",
     "--keys=N",
+    "--rtt=N",
+    "--produce-delay=N",
+    "--traffic",
+    "--rounds=N",
+    "--records=N",
 ];
 
 const NEXMARK: &[&str] = &[
