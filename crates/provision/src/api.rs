@@ -198,7 +198,7 @@ pub mod lag {
 /// Reads partition logs for searches. It is for the crates of this workspace, and may change in any release.
 #[doc(hidden)]
 pub mod log {
-    pub use crate::monitor::log::{
+    pub use crate::client::log::{
         FetchPosition, Fetched, Leaders, LogClient, LogEntry, LogError, LogRecord, Visibility,
     };
 }

@@ -7,4 +7,5 @@ pub(crate) mod connection;
 pub(crate) mod target;
 pub(crate) mod poll;
 pub(crate) mod cluster;
+pub(crate) mod log;
 pub(crate) mod registry;

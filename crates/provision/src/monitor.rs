@@ -7,7 +7,6 @@ mod log_index;
 pub(crate) mod layout;
 pub(crate) mod settings;
 pub(crate) mod sizes;
-pub(crate) mod log;
 pub(crate) mod liveness;
 pub(crate) mod unresponsive;
 pub(crate) mod doctor;

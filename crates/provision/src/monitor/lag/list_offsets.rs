@@ -12,9 +12,9 @@ use tokio::time::timeout;
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::offsets::PartitionId;
+use crate::client::log::requests::OffsetQuery;
+use crate::client::log::{LogClient, Visibility};
 use crate::model::error::Error;
-use crate::monitor::log::requests::OffsetQuery;
-use crate::monitor::log::{LogClient, Visibility};
 
 /// An end of a log.
 #[derive(Clone, Copy, Debug)]

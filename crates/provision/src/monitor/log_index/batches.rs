@@ -11,9 +11,9 @@ use krafka::__private::protocol::{RecordBatch, RecordBatchHeader, TimestampType}
 
 use super::packs::PackSample;
 use super::spans::{Span, distance};
+use crate::client::log::Fetched;
+use crate::client::log::batches::RawBatch;
 use crate::monitor::lag::backlog::{NextRecord, ReadProblem};
-use crate::monitor::log::Fetched;
-use crate::monitor::log::batches::RawBatch;
 
 /// Batches beyond these limits are not decoded, which bounds the memory of a poll.
 const MAX_DECODED_BYTES: usize = 8 * 1024 * 1024;

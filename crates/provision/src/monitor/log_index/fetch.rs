@@ -12,9 +12,9 @@ use krafka::BrokerId;
 use super::LogIndex;
 use super::partition::{PartitionIndex, Purpose, Read};
 use crate::client::cluster::Cluster;
+use crate::client::log::requests::{FetchLimits, fetch};
+use crate::client::log::{FetchPosition, Fetched, LogError, Visibility};
 use crate::monitor::lag::backlog::ReadProblem;
-use crate::monitor::log::requests::{FetchLimits, fetch};
-use crate::monitor::log::{FetchPosition, Fetched, LogError, Visibility};
 
 /// What the budget gains each second, and the most that it holds.
 const RATE: Allowance = Allowance { bytes: 1024 * 1024, reads: 50 };

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use super::batches::Scan;
 use super::packs::PackSample;
 use super::spans::{First, SPAN_BYTES, Spans, distance};
+use crate::client::log::Fetched;
 use crate::monitor::lag::backlog::{Appended, NextRecord, PartitionRecords, ReadProblem};
 use crate::monitor::lag::quantity::{Accuracy, Quantity};
-use crate::monitor::log::Fetched;
 
 /// The size of a read that is meant to find a single record.
 const PEEK_BYTES: u64 = 16 * 1024;

@@ -6,9 +6,9 @@ use bytes::{BufMut as _, BytesMut};
 use krafka::__private::protocol::{Compression, Record, RecordBatch, RecordHeader};
 
 use super::partition::{PartitionIndex, Position, Purpose};
+use crate::client::log::Fetched;
 use crate::monitor::lag::backlog::{Appended, NextRecord};
 use crate::monitor::lag::quantity::Quantity;
-use crate::monitor::log::Fetched;
 
 /// A log as a broker stores it, and the offsets that a `read_committed` consumer receives from it.
 #[derive(Default)]

@@ -24,19 +24,19 @@ const LIST_OFFSETS_VERSIONS: (i16, i16) = (2, 5);
 
 /// The parameters of a Fetch request that apply to all of its partitions.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::monitor) struct FetchLimits {
-    pub(in crate::monitor) visibility: Visibility,
-    pub(in crate::monitor) max_bytes: i32,
+pub(crate) struct FetchLimits {
+    pub(crate) visibility: Visibility,
+    pub(crate) max_bytes: i32,
     /// The connection's own timeout applies if it is longer.
-    pub(in crate::monitor) timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// The partitions of a `ListOffsets` request.
 #[derive(Debug, Default)]
-pub(in crate::monitor) struct OffsetQuery(Vec<ListOffsetsRequestTopic>);
+pub(crate) struct OffsetQuery(Vec<ListOffsetsRequestTopic>);
 
 /// Fetches from each position, in order, without waiting for new records.
-pub(in crate::monitor) async fn fetch(
+pub(crate) async fn fetch(
     broker: &BrokerConnection,
     positions: &[FetchPosition],
     limits: FetchLimits,
@@ -79,7 +79,7 @@ pub(in crate::monitor) async fn fetch(
 
 impl OffsetQuery {
     /// Asks for the first offset at or after `timestamp`. A broker at another leader epoch than the given one refuses.
-    pub(in crate::monitor) fn add(&mut self, (name, number): &PartitionId, timestamp: i64, leader_epoch: Option<i32>) {
+    pub(crate) fn add(&mut self, (name, number): &PartitionId, timestamp: i64, leader_epoch: Option<i32>) {
         let current_leader_epoch = leader_epoch.unwrap_or(-1);
         let partition = ListOffsetsRequestPartition { partition_index: *number, current_leader_epoch, timestamp };
         match self.0.last_mut().filter(|topic| topic.name == *name) {
@@ -89,7 +89,7 @@ impl OffsetQuery {
     }
 
     /// The offset of each partition in the response, or -1 if it has none at or after the timestamp.
-    pub(in crate::monitor) async fn send(
+    pub(crate) async fn send(
         self,
         broker: &BrokerConnection,
         visibility: Visibility,

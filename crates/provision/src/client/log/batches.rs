@@ -21,7 +21,7 @@ pub struct Fetched {
     /// The high watermark.
     pub end: i64,
     /// Whether the broker returned the last stable offset.
-    pub(in crate::monitor) has_stable: bool,
+    pub(crate) has_stable: bool,
     /// The first offset and the producer of each aborted transaction, last first. Only a stable fetch has them.
     aborted: Vec<(i64, i64)>,
     /// The producers that are inside an aborted transaction at the next batch.
@@ -30,7 +30,7 @@ pub struct Fetched {
 }
 
 /// A whole batch that is not decoded yet.
-pub(in crate::monitor) enum RawBatch {
+pub(crate) enum RawBatch {
     Current {
         header: RecordBatchHeader,
         bytes: Bytes,
@@ -64,7 +64,7 @@ pub struct LogRecord<'a> {
 
 impl Fetched {
     /// Whole batches, possibly followed by a part of one, and the aborted transactions that overlap them.
-    pub(in crate::monitor) fn new(batches: Bytes, mut aborted: Vec<(i64, i64)>) -> Self {
+    pub(crate) fn new(batches: Bytes, mut aborted: Vec<(i64, i64)>) -> Self {
         aborted.sort_unstable_by(|one, other| other.cmp(one));
         Self { stable: 0, end: 0, has_stable: false, aborted, aborting: BTreeSet::new(), batches }
     }
@@ -77,7 +77,7 @@ impl Fetched {
     }
 
     /// The size of the batches that remain.
-    pub(in crate::monitor) fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         self.batches.len() as u64
     }
 
@@ -113,7 +113,7 @@ impl Fetched {
     }
 
     /// Takes the next batch. A response may end with a part of a batch, which is ignored.
-    pub(in crate::monitor) fn next_batch(&mut self) -> Result<Option<RawBatch>, String> {
+    pub(crate) fn next_batch(&mut self) -> Result<Option<RawBatch>, String> {
         let Some(&magic) = self.batches.get(MAGIC_POSITION) else { return Ok(None) };
         let length = (&self.batches[LENGTH]).get_i32();
         let size = LENGTH.end + usize::try_from(length).map_err(|_| format!("its length is {length}"))?;

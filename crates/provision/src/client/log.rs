@@ -7,8 +7,8 @@
 //! * `batches`: the batches and the entries of a response; `legacy`: the formats before Kafka 0.11.
 
 mod client;
-pub(super) mod requests;
-pub(super) mod batches;
+pub(crate) mod requests;
+pub(crate) mod batches;
 mod legacy;
 #[cfg(test)]
 mod tests;
