@@ -1,10 +1,10 @@
 //! Bindings to librdkafka's C API, for the cases where the Rust client is too slow, hides errors or panics.
 //!
 //! This is the only module with `unsafe`. It calls documented librdkafka functions, on pointers that this module or the
-//! Rust client owns, and a few functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
-//! version. In reading order:
+//! Rust client owns, and a few functions of the C library. [`fetch`], [`gauge`] and [`headers`] also rely on internals of
+//! the pinned version. In reading order:
 //!
-//! * [`fetch`]: takes fetched records in batches.
+//! * [`fetch`]: takes fetched records in batches. [`gauge`]: measures their queues, and changes the fetch limits.
 //! * [`write`](mod@write): a producer with batched delivery reports.
 //! * [`outgoing`], [`report`]: its records and its delivery reports.
 //! * [`transactions`]: the offsets in its transactions.
@@ -21,6 +21,7 @@
 mod delete_records;
 mod exit;
 mod fetch;
+mod gauge;
 mod group_members;
 mod headers;
 mod host_name;
@@ -38,6 +39,7 @@ pub(crate) use auth::kafka::TransactionError;
 pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
+pub(crate) use gauge::{FetchLimit, QueueGauge, QueueReading};
 pub(crate) use group_members::group_members;
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;

@@ -25,6 +25,7 @@ use rdkafka::error::RDKafkaErrorCode;
 use rdkafka::types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR as NO_ERROR;
 use tokio::sync::Notify;
 
+use super::gauge::QueueGauge;
 use super::headers::Headers;
 use super::offsets::Offsets;
 use super::write::milliseconds;
@@ -35,13 +36,18 @@ type Client = Arc<dyn Any + Send + Sync>;
 /// The prefetched records of one assigned partition.
 pub(crate) struct PartitionQueue {
     queue: NonNull<rd_kafka_queue_t>,
-    /// Notified by the client when the queue becomes non-empty.
-    filled: Arc<Notify>,
+    listeners: Arc<QueueListeners>,
     topic: CString,
     partition: i32,
     /// The handle of `client`.
     handle: *mut rd_kafka_t,
     client: Client,
+}
+
+/// Notified by the client when a queue becomes non-empty.
+struct QueueListeners {
+    filled: Arc<Notify>,
+    gauge: Arc<QueueGauge>,
 }
 
 // SAFETY: librdkafka locks its queues and clients, and hands each record out once.
@@ -62,14 +68,16 @@ impl PartitionQueue {
         // SAFETY: the client is alive, and copies the name.
         let queue = unsafe { bindings::rd_kafka_queue_get_partition(handle, topic.as_ptr(), partition) };
         let queue = NonNull::new(queue)?;
-        let filled = Arc::new(Notify::new());
-        // SAFETY: we own the queue until `drop`, which unregisters the callback before `filled` can be freed.
+        // SAFETY: `drop` closes the gauge before it releases the queue and the client.
+        let gauge = Arc::new(unsafe { QueueGauge::new(queue, handle) });
+        let listeners = Arc::new(QueueListeners { filled: Arc::default(), gauge });
+        // SAFETY: we own the queue until `drop`, which unregisters the callback before `listeners` can be freed.
         unsafe {
             bindings::rd_kafka_queue_forward(queue.as_ptr(), ptr::null_mut());
-            let opaque = Arc::as_ptr(&filled).cast_mut().cast();
+            let opaque = Arc::as_ptr(&listeners).cast_mut().cast();
             bindings::rd_kafka_queue_cb_event_enable(queue.as_ptr(), Some(notify_filled), opaque);
         }
-        Some(Self { queue, filled, topic, partition, handle, client: Arc::clone(client) as Client })
+        Some(Self { queue, listeners, topic, partition, handle, client: Arc::clone(client) as Client })
     }
 
     /// Takes up to `limit` available records. Never waits.
@@ -80,7 +88,13 @@ impl PartitionQueue {
             let count = bindings::rd_kafka_consume_batch_queue(self.queue.as_ptr(), 0, messages.as_mut_ptr(), limit);
             messages.set_len(usize::try_from(count).unwrap_or_default());
         }
-        Batch { messages, headers: OnceLock::new(), _client: Arc::clone(&self.client) }
+        let mut batch = Batch { messages, headers: OnceLock::new(), _client: Arc::clone(&self.client) };
+        self.listeners.gauge.note_taken(&mut batch);
+        batch
+    }
+
+    pub(crate) fn gauge(&self) -> Arc<QueueGauge> {
+        Arc::clone(&self.listeners.gauge)
     }
 
     pub(crate) fn none(&self) -> Batch {
@@ -89,12 +103,12 @@ impl PartitionQueue {
 
     /// Resolves when records have arrived since the queue was last found empty. Cancel-safe.
     pub(crate) async fn filled(&self) {
-        self.filled.notified().await;
+        self.listeners.filled.notified().await;
     }
 
     /// A handle that resolves [`filled`](Self::filled) without a record.
     pub(crate) fn waker(&self) -> Arc<Notify> {
-        Arc::clone(&self.filled)
+        Arc::clone(&self.listeners.filled)
     }
 
     /// The offset after the last record or transaction marker that was taken; none before the first, and after a seek.
@@ -140,6 +154,7 @@ impl fmt::Debug for PartitionQueue {
 
 impl Drop for PartitionQueue {
     fn drop(&mut self) {
+        self.listeners.gauge.close();
         // SAFETY: the queue was acquired in `open` and is released once. Unregistering the callback waits for a running
         // call.
         unsafe {
@@ -150,9 +165,11 @@ impl Drop for PartitionQueue {
 }
 
 /// Called by the client's threads.
-unsafe extern "C" fn notify_filled(_: *mut rd_kafka_t, filled: *mut c_void) {
-    // SAFETY: `open` passes a `Notify` that outlives the callback.
-    unsafe { &*filled.cast::<Notify>() }.notify_one();
+unsafe extern "C" fn notify_filled(_: *mut rd_kafka_t, listeners: *mut c_void) {
+    // SAFETY: `open` passes listeners that outlive the callback.
+    let listeners = unsafe { &*listeners.cast::<QueueListeners>() };
+    listeners.filled.notify_one();
+    listeners.gauge.wake_observer();
 }
 
 /// Records that were taken together, in the order of their offsets.
@@ -287,6 +304,16 @@ impl<'a> Fetched<'a> {
         let message = self.message();
         // SAFETY: a payload that is not null has this length and belongs to the message.
         (!message.payload.is_null()).then(|| unsafe { slice::from_raw_parts(message.payload.cast(), message.len) })
+    }
+
+    /// The headers, without parsing those of the whole batch.
+    ///
+    /// # Safety
+    ///
+    /// This must be a record, and no other thread may use its batch.
+    pub(super) unsafe fn own_headers(self) -> Headers<'a> {
+        // SAFETY: guaranteed by the caller.
+        unsafe { Headers::of(self.message) }
     }
 
     #[inline]

@@ -35,7 +35,7 @@ struct Group {
 
 /// Checks the memory usage periodically. Never returns.
 pub(crate) async fn watch(service: &Service) -> Infallible {
-    let groups = groups(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").unwrap_or_default());
+    let groups = own_groups();
     let mut has_warned = false;
     while !groups.is_empty() {
         service.sleep(INTERVAL).await;
@@ -50,6 +50,15 @@ pub(crate) async fn watch(service: &Service) -> Infallible {
         has_warned = percent >= if has_warned { LOW } else { HIGH };
     }
     std::future::pending().await
+}
+
+/// The memory limit of the process, if it has one.
+pub(crate) fn bytes() -> Option<usize> {
+    own_groups().iter().filter_map(|group| usize::try_from(group.usage()?.1).ok()).min()
+}
+
+fn own_groups() -> Vec<Group> {
+    groups(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").unwrap_or_default())
 }
 
 /// The process's cgroups and their ancestors that have a memory limit. A container sees its own cgroup at the root.

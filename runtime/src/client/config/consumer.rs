@@ -37,9 +37,8 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         // Check a full prefetch queue again soon, because a task can drain it in a millisecond. A longer pause limits the
         // throughput, and a larger queue would cost memory for every partition. The default is 1 s.
         .set("fetch.queue.backoff.ms", "2")
-        // Each partition has its own prefetch queue, so these limits apply per partition. librdkafka's defaults
-        // (100,000 records, 64 MiB and a fetch size of 1 MiB) assume one shared queue. A queued 100-byte record takes
-        // 500 bytes. A record above the limit is still fetched, on its own.
+        // These fixed limits apply to each partition, unless `Prefetch` adapts them. librdkafka's defaults (100,000
+        // records, 64 MiB and a fetch size of 1 MiB) assume one shared queue. A larger record is still fetched, on its own.
         .set("queued.min.messages", "1000")
         .set("queued.max.messages.kbytes", "512")
         .set("fetch.message.max.bytes", "131072");
@@ -54,7 +53,7 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
     overridden(config, service.settings())
 }
 
-/// Adjusts the properties for a consumer of co-partitioned topics. A table rarely has new records, so a fetch for the
+/// Adjusts the fixed limits for a consumer of co-partitioned topics. A table rarely has new records, so a fetch for the
 /// table alone blocks for `fetch.wait.max.ms`. The other topics need enough prefetched records to cover that wait.
 pub(crate) fn for_group_member(mut config: ClientConfig, service: &Service) -> ClientConfig {
     config.set("queued.min.messages", "6000");

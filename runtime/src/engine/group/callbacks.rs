@@ -24,6 +24,7 @@ impl ClientContext for Member {
 
     fn stats(&self, statistics: Statistics) {
         config::note_brokers(&statistics, &self.readiness);
+        self.prefetch.note_statistics(&statistics);
         for (topic, partition, owned) in self.assignment().iter_mut() {
             let reported = statistics.topics.get(topic).and_then(|topic| topic.partitions.get(&partition));
             let Some(reported) = reported else { continue };

@@ -27,6 +27,7 @@ use super::co_partitioning::CoPartitioning;
 use super::handle::GroupHandle;
 use super::positions::Resolved;
 use super::recreated::{TopicHistory, TopicIdentity};
+use crate::client::prefetch::Prefetch;
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::flow_check::FlowCheck;
@@ -125,6 +126,7 @@ pub(crate) struct Member {
     pub(super) shutdown: Shutdown,
     assignment: Mutex<Assignment>,
     pub(super) co_partitioning: CoPartitioning,
+    pub(super) prefetch: Prefetch,
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
     /// Keyed by the topics of the routes.
@@ -182,6 +184,7 @@ impl Member {
             shutdown: service.shutdown().clone(),
             assignment: Mutex::default(),
             co_partitioning: CoPartitioning::default(),
+            prefetch: Prefetch::default(),
             own_topics: membership.own_topics,
             routes: routes.collect(),
             histories,
@@ -207,6 +210,7 @@ impl Member {
             let Some((&topic, (route, task_context))) = self.routes.get_key_value(element.topic()) else { continue };
             let partition = element.partition();
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+            self.prefetch.add(&queue);
             let start = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
             let identity = resolved.identities.get(topic).cloned().unwrap_or_else(|| self.histories[topic].current());
             let topic_id = identity.id();

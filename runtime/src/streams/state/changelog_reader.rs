@@ -12,6 +12,7 @@ use tokio::task::spawn_blocking;
 
 use super::restore::{REQUEST_TIMEOUT, ids};
 use super::store::ChangeSink;
+use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer, with_small_fetches};
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::join_blocking;
@@ -92,10 +93,12 @@ impl ChangelogSource for KafkaChangelogs {
         Box::pin(join_blocking(spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
             let (mut all, mut opened) = (TopicPartitionList::new(), Vec::<Box<dyn ChangelogStream>>::new());
+            let prefetch = Prefetch::within(&config);
             for (topic, next) in from {
                 all.add_partition_offset(topic, partition, Offset::Offset(next))?;
                 let queue = PartitionQueue::open(&client, topic, partition)
                     .ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
+                prefetch.add(&queue);
                 opened.push(Box::new(FetchedChangelog { client: Arc::clone(&client), topic, queue }));
             }
             client.assign(&all)?;

@@ -22,6 +22,7 @@ use super::local::{position_of, service_error};
 use super::restore::{ClusterChangelogs, REQUEST_TIMEOUT, RestorePositions, ids, of_store};
 use super::rewrite_start;
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
+use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
 use crate::record::error::Chain;
@@ -229,6 +230,7 @@ impl StandbyFollower {
         topics: &[&'static str],
     ) -> Result<Result<Self, ServiceError>, KafkaError> {
         let client = Arc::new(QuietContext::consumer(config)?);
+        let prefetch = Prefetch::within(config);
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
@@ -250,6 +252,7 @@ impl StandbyFollower {
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
                 all.add_partition_offset(topic, partition, next)?;
                 let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+                prefetch.add(&queue);
                 let id = ids.get(*topic).copied().unwrap_or_default();
                 logs.push(FollowedLog { topic, id, partition, queue, is_searching: false });
             }

@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::{Client, Member, Membership, REQUEST_TIMEOUT};
 use crate::client::config;
+use crate::client::prefetch::Prefetch;
 use crate::engine::Route;
 use crate::engine::group::co_partitioning::CoPartitioning;
 use crate::engine::group::fetch_watch::FetchWatch;
@@ -64,7 +65,8 @@ pub(crate) async fn run(
     if transactions.is_some() {
         config.set("enable.auto.commit", "false");
     }
-    let member = Member { co_partitioning, ..Member::new(service, membership, routes) };
+    let prefetch = Prefetch::for_member(&mut config, service);
+    let member = Member { co_partitioning, prefetch, ..Member::new(service, membership, routes) };
     let client = Arc::new(config.create_with_context::<_, Client>(member).map_err(ServiceError::client)?);
     client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
     if let Some(transactions) = transactions {
@@ -144,7 +146,11 @@ fn poll_until_shutdown(
     while !shutdown.is_set() {
         let is_admitted = member.savepoint.as_ref().is_none_or(|savepoint| savepoint.admits_member());
         match (std::mem::replace(&mut is_subscribed, is_admitted), is_admitted) {
-            (false, true) => client.subscribe(leading_topics).map_err(ServiceError::client)?,
+            (false, true) => {
+                client.subscribe(leading_topics).map_err(ServiceError::client)?;
+                // The client joins the group meanwhile, which takes at least as long.
+                member.prefetch.measure_round_trip(|| client.fetch_metadata(topics.first().copied(), REQUEST_TIMEOUT));
+            }
             (true, false) => client.unsubscribe(),
             _ => {}
         }

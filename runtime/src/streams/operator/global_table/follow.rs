@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::{GlobalTable, Globals};
+use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::PartitionQueue;
@@ -103,6 +104,10 @@ impl GlobalTableFollower {
             let mut all = TopicPartitionList::new();
             let queues = (first..count).filter_map(|partition| PartitionQueue::open(&client, topic, partition));
             let queues: Vec<PartitionQueue> = queues.collect();
+            let prefetch = Prefetch::within(&config);
+            for queue in &queues {
+                prefetch.add(queue);
+            }
             for partition in first..count {
                 all.add_partition_offset(topic, partition, Offset::Beginning)?;
             }

@@ -1,0 +1,93 @@
+//! Prefetching stays within its budget, and keeps the order, with many partitions on a slow network.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::Duration;
+
+use broker::Cluster;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use topology_tests::network::{Delays, Network};
+use topology_tests::poll;
+
+use super::subject::{self, Language, Subject};
+use super::system::{System, TIMEOUT, throughout};
+use crate::admin::{self, Servers as _};
+
+const PARTITIONS: i32 = 1000;
+/// The backlog takes over 400 MB in a client, and a fiftieth of that in the log.
+const JOBS: usize = 100;
+const JOB_BYTES: usize = 4000;
+const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_rate: 256KiB }] }\n";
+/// The budget, two batches of 20 kB for each partition, and the allocator's overhead.
+const MAX_GROWTH_MEGABYTES: u64 = 200;
+
+pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
+    let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
+    let cluster = builder.start().expect("a cluster starts");
+    let system = System::on(&cluster, subject, "strict");
+    let manifest = fs::read_to_string(subject::fixture().join("topology.yaml")).expect("the fixture has a manifest");
+    system.put("topology.yaml", &(manifest + QUOTA));
+    system.run("apply --yes");
+    admin::increase_partitions(&system, "jobs", PARTITIONS as usize);
+    let delay = Duration::from_millis(15);
+    let network = Network::new(Delays { jitter: delay, slow_broker: delay * 2, ..Delays::round_trip_ms(10) });
+    let servers = network.kafka(&system.servers());
+    let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str()), ("TOPOLOGY_KAFKA_CLIENT_ID", "throttled")];
+    let idle = system.start(&variables);
+    idle.wait_ready();
+    let baseline = idle.peak_megabytes();
+    idle.stop();
+
+    write_backlog(&system);
+    let service = system.start(&variables);
+    service.wait_for("waiting for release", 1);
+    if subject.language == Language::Rust {
+        poll::until("blocked partitions starve no other", 180, || {
+            let progress = (service.output().matches("waiting for release").count(), system.committed("jobs", 0).0);
+            let is_complete = progress.0 == PARTITIONS as usize - 1 && usize::try_from(progress.1) == Ok(JOBS);
+            if is_complete { Ok(()) } else { Err(format!("{progress:?}")) }
+        });
+    }
+    throughout(Duration::from_secs(10), || {
+        let peak = service.peak_megabytes();
+        assert!(peak < baseline + MAX_GROWTH_MEGABYTES, "{peak} MB with stalled handlers, and {baseline} MB when idle");
+    });
+    let stalled = service.peak_megabytes();
+
+    system.put("release", "");
+    let total = PARTITIONS as usize * JOBS;
+    poll::until("every job has a result", 300, || {
+        let end = admin::end_offset(&system, "results", 0);
+        if usize::try_from(end).is_ok_and(|end| end >= total) { Ok(()) } else { Err(format!("{end} of {total}")) }
+    });
+    eprintln!("peak MB: {baseline} when idle, {stalled} when stalled, {} in all", service.peak_megabytes());
+    service.stop();
+    let mut counts = BTreeMap::new();
+    for (key, value) in admin::committed_pairs(&system, "results") {
+        let partition: i32 = String::from_utf8_lossy(&key).parse().expect("the key is the partition");
+        let next = counts.entry(partition).or_insert(0);
+        assert!(value == job(partition, *next).as_bytes(), "result {next} of partition {partition} is out of order");
+        *next += 1;
+    }
+    assert_eq!(Vec::from_iter(counts.into_values()), [JOBS; PARTITIONS as usize]);
+}
+
+/// Every partition but the first starts with a job that blocks its handler.
+fn job(partition: i32, number: usize) -> String {
+    if number == 0 && partition > 0 { "wait release".to_owned() } else { number.to_string() + &"x".repeat(JOB_BYTES) }
+}
+
+fn write_backlog(system: &System) {
+    let settings = [("compression.type", "lz4"), ("batch.num.messages", "5"), ("max.in.flight", "1"), ("retries", "0")];
+    let writer: BaseProducer = admin::client(system, &settings);
+    for partition in 0..PARTITIONS {
+        let key = partition.to_string();
+        for value in (0..JOBS).map(|number| job(partition, number)) {
+            let record = BaseRecord::to("jobs").partition(partition).key(&key).payload(&value);
+            writer.send(record).expect("the queue has room");
+        }
+        if partition % 100 == 99 {
+            writer.flush(TIMEOUT * 4).expect("the records are written");
+        }
+    }
+}
