@@ -1,11 +1,13 @@
 //! Kafka clients: their configuration, and the producer.
 //!
 //! * [`config`]: the librdkafka properties of every client, and waiting for topics.
+//! * [`log_offsets`]: the start and end offsets of many partitions.
 //! * [`prefetch`]: the memory budget of all consumers.
 //! * [`producer`]: sends records and tracks their acknowledgements.
 //! * [`standalone`]: a consumer outside any group.
 
 pub(crate) mod config;
+pub(crate) mod log_offsets;
 pub(crate) mod prefetch;
 pub(crate) mod producer;
 pub(crate) mod standalone;

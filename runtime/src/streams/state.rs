@@ -10,6 +10,7 @@
 //! * [`small_key`], [`tag`]: the representation of keys in indexes.
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`]. It starts
 //!   from a checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica, if one exists.
+//! * [`extents`]: the offset ranges of changelogs.
 //! * [`evolution`]: converts values that were written with other schema versions.
 //! * [`rewrite_start`]: lets a restore skip the values that a migration has replaced.
 //! * [`identity`]: rejects the state of another flow.
@@ -21,6 +22,7 @@ pub(crate) mod disk;
 pub(crate) mod elements;
 pub(crate) mod entry;
 pub(crate) mod evolution;
+mod extents;
 pub(crate) mod identity;
 pub(crate) mod interner;
 pub(crate) mod join_buffer;

@@ -13,6 +13,7 @@ use rdkafka::metadata::MetadataPartition;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::flow_record::{FlowRecord, TailSearch};
 
+use crate::client::log_offsets;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::PartitionQueue;
 use crate::service::Shutdown;
@@ -110,8 +111,8 @@ impl HistoryReader {
     /// Whether anything was ever written to a topic, or the service may not describe it.
     pub(super) fn may_have_had_records(&self, topic: &str) -> KafkaResult<bool> {
         let Some(partitions) = self.partitions(topic)? else { return Ok(true) };
-        let end = |partition| self.probe.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end);
-        partitions.into_iter().try_fold(false, |found, partition| Ok(found || end(partition)? > 0))
+        let partitions: Vec<_> = partitions.into_iter().map(|partition| (topic, partition)).collect();
+        Ok(log_offsets::fetch(&self.probe, &partitions, Offset::End, REQUEST_TIMEOUT)?.iter().any(|end| *end > 0))
     }
 
     /// The partitions of a topic, if it exists; `None` if the service may not describe it.

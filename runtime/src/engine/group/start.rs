@@ -16,6 +16,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionLi
 use super::assignment::add_offset;
 use super::checkpointer::Checkpointer;
 use super::member::Client;
+use crate::client::log_offsets;
 use crate::engine::policy::Start;
 use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
@@ -97,9 +98,10 @@ fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
     // In a topic that the group has read, partitions without an offset are new, and read from their beginning.
     let new: Vec<&str> = topics.iter().copied().filter(|topic| !is_known(topic)).collect();
     let mut ends = TopicPartitionList::new();
-    for element in elements.iter().filter(|element| new.contains(&element.topic())) {
-        let (_, end) = client.fetch_watermarks(element.topic(), element.partition(), TIMEOUT)?;
-        add_offset(&mut ends, element.topic(), element.partition(), end);
+    let all = elements.iter().map(|element| (element.topic(), element.partition()));
+    let unread: Vec<(&str, i32)> = all.filter(|(topic, _)| new.contains(topic)).collect();
+    for (&(topic, partition), end) in unread.iter().zip(log_offsets::fetch(client, &unread, Offset::End, TIMEOUT)?) {
+        add_offset(&mut ends, topic, partition, end);
     }
     if ends.count() == 0 {
         return Ok(());

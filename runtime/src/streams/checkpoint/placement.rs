@@ -11,6 +11,7 @@
 use std::sync::Arc;
 
 use rdkafka::error::KafkaError;
+use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 pub(crate) use topology_codec::placement::{KEY, Placement};
 
@@ -89,6 +90,8 @@ pub(crate) async fn verify(
     (stores, restore): (&mut Checkpointed, &mut Option<RestoreInProgress>),
     (partition_state, task_context): (&PartitionState, &TaskContext),
 ) -> Result<Option<Placement>, ServiceError> {
+    /// Limits the concurrent lookups, because each blocks a thread.
+    static LOOKUPS: Semaphore = Semaphore::const_new(32);
     let (topics, partition) = (Arc::new(topics), partition_state.partition());
     let own = stores.placements.iter().flatten().min().copied();
     let mut has_run = stores.offsets.iter().any(Option::is_some);
@@ -96,15 +99,19 @@ pub(crate) async fn verify(
     let mut backoff = Backoff::startup();
     let (input, recorded) = loop {
         let (guard, topics) = (Arc::clone(guard), Arc::clone(&topics));
-        let look_up = spawn_blocking(move || {
+        let look_up = move || {
             let input = guard.widest(&topics.inputs)?;
             // State from an earlier release has no placement, and is adopted. An empty partition may be newly added.
             let recorded = if own.is_none() && !has_run { guard.narrowest_placement(&topics, input.1)? } else { own };
             Ok::<_, KafkaError>((input, recorded))
-        });
+        };
+        let limited = async {
+            let _permit = LOOKUPS.acquire().await;
+            join_blocking(spawn_blocking(look_up)).await
+        };
         tokio::select! {
             () = partition_state.halted() => return Ok(None),
-            found = join_blocking(look_up) => match found {
+            found = limited => match found {
                 Ok(found) => break found,
                 Err(error) => tracing::debug!(partition, "cannot check the partition count of the state yet: {error}"),
             },

@@ -10,6 +10,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
+use crate::client::log_offsets;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::group::checkpointer::GroupOffset;
 use crate::engine::offset_metadata::topic_id::TopicIdPart;
@@ -80,30 +81,14 @@ impl Probe {
 
     /// The log start offsets (`Offset::Beginning`) or end offsets (`Offset::End`) of `partitions`, in the same order.
     pub(super) fn offsets(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
-        if partitions.is_empty() {
-            return Ok(Vec::new());
-        }
-        self.offsets_of_cached_leaders(partitions, which).or_else(|_| {
+        let fetch = || log_offsets::fetch(&self.client, partitions, which, REQUEST_TIMEOUT);
+        fetch().or_else(|_| {
             // The client caches metadata for minutes, and does not refresh it for an added partition or a new leader.
             for topic in partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>() {
                 self.client.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
             }
-            self.offsets_of_cached_leaders(partitions, which)
+            fetch()
         })
-    }
-
-    fn offsets_of_cached_leaders(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
-        let mut request = list(partitions);
-        request.set_all_offsets(which)?;
-        let found = self.client.offsets_for_times(request, REQUEST_TIMEOUT)?;
-        let offset = |(topic, partition): &(&str, i32)| {
-            let element = found.find_partition(topic, *partition).filter(|element| element.error().is_ok());
-            match element.map(|element| element.offset()) {
-                Some(Offset::Offset(offset)) => Ok(offset),
-                _ => Err(KafkaError::OffsetFetch(RDKafkaErrorCode::OffsetNotAvailable)),
-            }
-        };
-        partitions.iter().map(offset).collect()
     }
 
     /// The group's committed offsets in all partitions of these topics. An offset of a deleted topic counts as missing.

@@ -10,7 +10,7 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::spawn_blocking;
 
-use super::restore::{REQUEST_TIMEOUT, ids};
+use super::extents;
 use super::store::ChangeSink;
 use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer, with_small_fetches};
@@ -70,18 +70,9 @@ impl ChangelogSource for KafkaChangelogs {
     }
 
     fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>> {
-        let (mut config, topics) = (self.config.clone(), topics.to_vec());
-        // With `read_committed`, the end offset would exclude open transactions.
-        config.set("isolation.level", "read_uncommitted");
-        Box::pin(join_blocking(spawn_blocking(move || {
-            let client = QuietContext::consumer(&config)?;
-            let ids = ids(&client, &topics)?;
-            let extent = |topic: &'static str| {
-                let (first, end) = client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
-                Ok(LogExtent { topic, id: ids.get(topic).copied(), first, end })
-            };
-            topics.into_iter().map(extent).collect()
-        })))
+        let config = self.config.clone();
+        let partitions = extents::of_partition(topics, partition);
+        Box::pin(join_blocking(spawn_blocking(move || extents::fetch(&extents::client(config)?, &partitions))))
     }
 
     fn open(

@@ -23,6 +23,7 @@ use super::changelog::Changelogs;
 use super::changelog_reader::{ChangelogSource, KafkaChangelogs, LogExtent};
 use super::disk::directory::StateDirectory;
 use super::disk::is_repaired_by_rebuild;
+use super::extents::SharedLookup;
 use super::local::position_of;
 use super::snapshot::{ChangelogPosition, Snapshot, Snapshots};
 use super::standby::Replica;
@@ -66,6 +67,7 @@ pub(crate) struct ClusterChangelogs {
     /// The shutdown signal of the service, if it maintains standby replicas.
     pub(crate) has_standby: Option<Shutdown>,
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
+    lookup: SharedLookup,
     permits: Semaphore,
     readiness: Arc<Readiness>,
     /// How many partitions are being restored or are queued for a restore.
@@ -84,7 +86,18 @@ impl ClusterChangelogs {
         readiness: Arc<Readiness>,
     ) -> Self {
         let (config, permits, waiting) = (None, Semaphore::new(MAX_CONCURRENT_PARTITIONS), AtomicUsize::new(0));
-        Self { config, source, snapshots, directory: None, has_standby: None, guard: None, permits, readiness, waiting }
+        Self {
+            config,
+            source,
+            snapshots,
+            directory: None,
+            has_standby: None,
+            guard: None,
+            lookup: SharedLookup::default(),
+            permits,
+            readiness,
+            waiting,
+        }
     }
 
     /// Maintains standby replicas until the service shuts down.
@@ -151,6 +164,12 @@ pub(crate) async fn restore(
     };
     let mut topics = Vec::new();
     state.each(&mut |topic, _| topics.push(topic));
+    let extents = tokio::select! {
+        biased;
+        extents = cluster.lookup.get(cluster.config(), &topics, partition_state.partition()) => extents,
+        () = partition_state.halted() => return Ok(Restored::default()),
+    };
+    let queued_at = Instant::now();
     let _permit = tokio::select! {
         // The semaphore is never closed.
         permit = cluster.permits.acquire() => permit.ok(),
@@ -160,6 +179,8 @@ pub(crate) async fn restore(
         super::local::warn_of_missing_directory();
     }
     let (mut backoff, mut origin) = (Backoff::startup(), Origin::default());
+    // During a long wait, the start of a changelog may have moved.
+    origin.extents = extents.filter(|_| queued_at.elapsed() < REQUEST_TIMEOUT);
     if let Some(replica) = replica {
         origin.has_replica = !replica.positions.is_empty();
         (*state, origin.positions) = (replica.state, replica.positions);
@@ -214,6 +235,8 @@ struct Origin {
     has_replica: bool,
     /// Set once local state has proved unusable. No local state is used after that.
     is_discarded: bool,
+    /// The offset ranges for the first attempt, if they are already known.
+    extents: Option<Vec<LogExtent>>,
 }
 
 /// The error that restarts a restore, which then uses the schemas and the identity that it has already found.
@@ -257,7 +280,10 @@ impl PartitionRestore {
         state: &mut Checkpointed,
         origin: &mut Origin,
     ) -> Result<io::Result<Self>, KafkaError> {
-        let extents = cluster.source.extents(topics, partition).await?;
+        let extents = match origin.extents.take() {
+            Some(extents) => extents,
+            None => cluster.source.extents(topics, partition).await?,
+        };
         if let Some(directory) = &cluster.directory {
             match state.open_disks(directory, partition, if origin.is_discarded { &[] } else { &extents }) {
                 Ok(positions) => origin.positions.extend(positions),

@@ -17,9 +17,10 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
+use super::extents;
 use super::identity::describes_values;
 use super::local::{position_of, service_error};
-use super::restore::{ClusterChangelogs, REQUEST_TIMEOUT, RestorePositions, ids, of_store};
+use super::restore::{ClusterChangelogs, RestorePositions, ids, of_store};
 use super::rewrite_start;
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::client::prefetch::Prefetch;
@@ -146,19 +147,17 @@ impl StandbyReplicas {
     fn extents(
         &self,
         client: &StandaloneConsumer,
-        (topics, ids): (&[&'static str], &HashMap<String, TopicId>),
+        topics: &[&'static str],
         partitions: i32,
     ) -> Result<Vec<Vec<LogExtent>>, KafkaError> {
         let needs_disk = Checkpointed::new(self.state_type).needs_disk();
-        let of = |partition| {
+        let needed = |partition| {
             let is_needed = needs_disk && !self.slots().of.contains_key(&partition);
-            let extent = |topic: &&'static str| {
-                let (first, end) = client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
-                Ok(LogExtent { topic, id: ids.get(*topic).copied(), first, end })
-            };
-            topics.iter().filter(|_| is_needed).map(extent).collect()
+            if is_needed { extents::of_partition(topics, partition) } else { Vec::new() }
         };
-        (0..partitions).map(of).collect()
+        let requested: Vec<_> = (0..partitions).map(needed).collect();
+        let mut found = extents::fetch(client, &requested.concat())?.into_iter();
+        Ok(requested.iter().map(|logs| found.by_ref().take(logs.len()).collect()).collect())
     }
 
     fn follow(&self, config: &ClientConfig) {
@@ -234,7 +233,7 @@ impl StandbyFollower {
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
-        let extents = replicas.extents(&client, (topics, &ids), count)?;
+        let extents = replicas.extents(&client, topics, count)?;
         let mut slots = replicas.slots();
         slots.record_response();
         let generation = slots.generation;

@@ -9,6 +9,7 @@ use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
 use crate::client::standalone::QuietContext;
@@ -22,6 +23,8 @@ use crate::streams::operator::global_table::follow::join_blocking;
 use crate::streams::state::restore::{ClusterChangelogs, REQUEST_TIMEOUT};
 
 const BATCH_SIZE: usize = 100;
+/// Limits the concurrent checks, because each has its own client.
+static CHECKS: Semaphore = Semaphore::const_new(8);
 
 /// Fails if the restored state is empty although aggregates have written to this partition of `events`. The check is
 /// skipped if the service may not read that topic.
@@ -37,6 +40,10 @@ pub(super) async fn check(
         return Ok(());
     }
     let (Some(config), partition) = (cluster.config().cloned(), partition_state.partition()) else { return Ok(()) };
+    let _permit = tokio::select! {
+        permit = CHECKS.acquire() => permit.ok(),
+        () = partition_state.halted() => return Ok(()),
+    };
     match join_blocking(spawn_blocking(move || has_history(&config, events, partition))).await {
         Ok(true) if !partition_state.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
         Ok(_) => {}
