@@ -4,6 +4,7 @@ mod acls;
 mod brokers;
 mod charts;
 mod lag;
+mod idle;
 pub(crate) mod histories;
 mod layout;
 mod formats;

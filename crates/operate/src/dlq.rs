@@ -205,6 +205,11 @@ impl<'c> DeadLetterQueue<'c> {
         self.queue.ranges()
     }
 
+    /// Those offsets, and which of them were replayed.
+    pub(crate) fn offsets(&self) -> &dlq::DeadLetterQueue {
+        &self.queue
+    }
+
     pub(crate) fn is_replayed(&self, Record { place, .. }: &Record) -> bool {
         self.queue.is_replayed(&(place.topic.clone(), place.partition), place.offset)
     }

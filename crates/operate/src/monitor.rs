@@ -25,6 +25,7 @@ mod entity;
 pub use monitoring::omission::{Omission, OmissionReason};
 pub use monitoring::search::Isolation;
 
+pub(crate) use self::dead_letters::DlqCounts;
 pub use self::dead_letters::dead_letters;
 pub use self::entity::entity_history;
 pub use self::error_groups::dead_letters_by_error;

@@ -117,7 +117,7 @@ fn commit_and_abort(producer: &BaseProducer, topic: &str) {
 
 /// Waits until the value at `pointer` in a document has these fields, and returns it.
 #[track_caller]
-fn wait_for(console: &Console, path: &str, pointer: &str, fields: &Value) -> Value {
+pub(super) fn wait_for(console: &Console, path: &str, pointer: &str, fields: &Value) -> Value {
     poll::until(&format!("{path} has {fields}"), 90, || {
         let found = console.document(path).pointer(pointer).cloned().unwrap_or_default();
         let is_right = fields.as_object().into_iter().flatten().all(|(name, value)| found[name] == *value);

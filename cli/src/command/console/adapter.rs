@@ -120,7 +120,7 @@ impl System for Adapter {
     }
 
     fn dead_letters(&self) -> Result<Vec<Letters>, String> {
-        as_text(monitor::dead_letters(&self.backend.loaded().context))
+        as_text(self.backend.dead_letters())
     }
 
     fn dead_letters_by_error(&self, query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {

@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use launch::state::State;
 use launch::status::Status;
-use monitoring::Sample;
+use monitoring::{DlqSummary, Sample};
 use provision::connect::ConnectClient;
 use provision::lag::LagReport;
 use provision::observed::{EffectiveSetting, ObservedTopic};
@@ -32,7 +32,7 @@ pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
 use crate::connectors::SourceProgress;
 use crate::failure::Failure;
-use crate::monitor::{self, LagHistory, ServiceAddress};
+use crate::monitor::{self, DlqCounts, LagHistory, ServiceAddress};
 
 /// The error message for a request that needs `topology up` while it is not running.
 const UP_EXITED: &str = "`topology up` is not running";
@@ -61,6 +61,7 @@ pub struct Backend {
     brokers: Arc<tokio::sync::Mutex<LivenessPoller>>,
     reassignment: Mutex<Reassignment>,
     applies: Mutex<Option<changes::CachedApplies>>,
+    dead_letters: Mutex<DlqCounts>,
     /// Created by the first poll of the connectors, and reused with its connections and its token.
     connect: Mutex<Option<ConnectClient>>,
     progress: Mutex<SourceProgress>,
@@ -77,6 +78,7 @@ impl Backend {
             brokers: Arc::new(tokio::sync::Mutex::new(LivenessPoller::new(connection))),
             reassignment: Mutex::default(),
             applies: Mutex::default(),
+            dead_letters: Mutex::default(),
             connect: Mutex::default(),
             progress: Mutex::new(SourceProgress::new(connection)),
             loaded: Mutex::new(Arc::new(loaded)),
@@ -120,6 +122,19 @@ impl Backend {
                 tokio::join!(processes, monitor::observe_backlogs(&poller, topology.as_deref()));
             (Sample { processes, failure, ..sample }, report)
         })
+    }
+
+    /// The number of dead letters of each service, and the latest ones.
+    pub fn dead_letters(&self) -> Result<Vec<DlqSummary>, Failure> {
+        let is_compacted = |topic: &str| {
+            let policy = self.topic_settings(topic).into_iter().flatten().find(|it| it.name == "cleanup.policy");
+            policy.and_then(|policy| policy.value).is_some_and(|policy| policy.contains("compact"))
+        };
+        // The lock is released, so that a page does not wait for a poll.
+        let mut counts = std::mem::take(&mut *lock(&self.dead_letters));
+        let summaries = counts.summarize(&self.loaded().context, &is_compacted);
+        *lock(&self.dead_letters) = counts;
+        summaries
     }
 
     pub fn liveness(&self) -> ClusterLiveness {

@@ -1,15 +1,16 @@
 //! Counts the records in the logs of a cluster, without transaction markers and aborted records.
 //!
 //! Offsets alone cannot tell a record from a marker or from a gap that compaction left, so the logs are read. All
-//! groups share one index, and a range is read once, unless its topic is compacted. Reading has a budget; a range that
+//! groups share one index, and a range is read once, unless compaction changes it. Reading has a budget; a range that
 //! has not been read counts as one record per offset, and its count is marked as an upper bound.
 //!
 //! * `spans`: the counted ranges of a partition; `batches`: counts the batches of a response.
-//! * `packs`: estimates the single records in a repartition topic.
+//! * `packs`: estimates the single records in a repartition topic; `compaction`: notices removed records.
 //! * `partition`: decides what to read next; `fetch`: sends the requests within the budget.
 
 mod spans;
 mod packs;
+mod compaction;
 mod batches;
 pub(super) mod partition;
 mod fetch;
@@ -20,6 +21,7 @@ use std::time::{Duration, Instant};
 
 use krafka::admin::{ConfigResource, DescribeConfigsOptions};
 
+use self::compaction::LogSize;
 use self::fetch::Budget;
 use self::partition::PartitionIndex;
 use self::spans::{Spans, distance};
@@ -62,6 +64,12 @@ struct TopicIndex {
     appended: Appended,
 }
 
+impl TopicIndex {
+    fn is_compacted(&self) -> bool {
+        self.policy.is_none_or(|(is_uncompacted, _)| !is_uncompacted)
+    }
+}
+
 /// When offsets were requested.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ListingTime {
@@ -87,16 +95,20 @@ pub(crate) struct LogBounds {
 struct PartitionBounds {
     start: Option<i64>,
     end: Option<i64>,
-    /// The size of one replica.
+    /// The size of all replicas together; 0 if the leader does not report it.
     bytes: u64,
+    in_sync_replicas: u64,
 }
 
 impl LogBounds {
     pub(crate) fn new(layout: &Layout, time: ListingTime) -> Self {
+        let reporting = layout.brokers.iter().filter(|broker| !broker.folders.is_empty());
+        let reporting: Vec<_> = reporting.map(|broker| Some(broker.id)).collect();
         let bounds = |partition: &Partition| PartitionBounds {
             start: partition.first,
             end: partition.end,
-            bytes: partition.bytes / partition.replicas.len().max(1) as u64,
+            bytes: if reporting.contains(&partition.leader) { partition.bytes } else { 0 },
+            in_sync_replicas: partition.in_sync.len().max(1) as u64,
         };
         let topics = layout
             .topics
@@ -109,17 +121,23 @@ impl LogBounds {
 impl LogIndex {
     /// Adds the offsets of all topics, unless later ones are known, and drops the topics that no longer exist.
     pub(crate) fn add_bounds(&mut self, cluster: &Cluster, LogBounds { time, topics }: LogBounds) {
+        let at = Instant::now();
         for (name, bounds) in topics {
             let topic = self.topic(cluster, &name, bounds.len(), time);
             let is_latest = topic.listed_at == time.instant;
-            for (index, PartitionBounds { start, end, bytes }) in topic.partitions.iter_mut().zip(bounds) {
+            let is_compacted = topic.is_compacted();
+            for (index, bounds) in topic.partitions.iter_mut().zip(bounds) {
+                let PartitionBounds { start, end, bytes, in_sync_replicas } = bounds;
+                let filled = end.filter(|_| is_compacted && start < end);
+                index.set_size(filled.map(|end| LogSize { end, bytes, in_sync_replicas, at }));
                 if is_latest {
                     index.set_end(end);
                 }
                 index.start = if is_latest { start } else { index.start.max(start) };
                 let offsets = start.zip(end).map(|(start, end)| distance(start, end));
-                if let Some(size) =
-                    offsets.and_then(|offsets| bytes.checked_div(offsets)).filter(|_| index.spans.is_empty())
+                if let Some(size) = offsets
+                    .and_then(|offsets| (bytes / in_sync_replicas).checked_div(offsets))
+                    .filter(|_| index.spans.is_empty())
                 {
                     index.bytes_per_offset = size;
                 }
@@ -145,6 +163,7 @@ impl LogIndex {
         self.update_policies(cluster, now).await;
         self.partitions_mut().for_each(|index| index.stable = None);
         self.fetch_missing(cluster, now).await;
+        self.partitions_mut().for_each(PartitionIndex::check_size);
     }
 
     /// Ends a poll, and returns the record counts of all topics.
@@ -249,7 +268,7 @@ impl LogIndex {
             }
         }
         for topic in self.topics.values_mut() {
-            let is_compacted = topic.policy.is_none_or(|(is_uncompacted, _)| !is_uncompacted);
+            let is_compacted = topic.is_compacted();
             topic.partitions.iter_mut().for_each(|index| index.is_compacted = is_compacted);
         }
     }

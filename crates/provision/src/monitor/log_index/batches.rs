@@ -47,7 +47,7 @@ impl Scan {
             let Some(raw) = fetched.next_batch().map_err(|_| ReadProblem::Format)? else { break };
             let RawBatch::Current { header, bytes, is_aborted } = raw else { return Err(ReadProblem::Format) };
             scan.has_transactions |= header.attributes.is_transactional;
-            let (size, is_skipped) = (bytes.len(), is_aborted || header.attributes.is_control_batch);
+            let is_skipped = is_aborted || header.attributes.is_control_batch;
             let end = range.end.min(header.last_offset().saturating_add(1));
             let mut batch = Batch { header, bytes, decoded: Decoded::NotYet };
             if let Some(packs) = scan.packs.as_mut().filter(|_| !is_skipped) {
@@ -70,9 +70,7 @@ impl Scan {
                 }
                 let span = scan.spans.last_mut().expect("a span was added");
                 span.end = splits.get(split + usize::from(is_split)).map_or(end, |split| end.min(*split));
-                let share = distance(offset.max(batch.header.base_offset), span.end);
-                span.bytes +=
-                    (size as u64 * share).div_ceil(u64::from(batch.header.last_offset_delta.unsigned_abs()) + 1);
+                span.bytes += batch.bytes_before(span.end) - batch.bytes_before(offset);
                 if !is_skipped {
                     batch.add_to(span, offset);
                 }
@@ -96,6 +94,12 @@ enum Decoded {
 }
 
 impl Batch {
+    /// The share of the batch's size that falls on the offsets before this one.
+    fn bytes_before(&self, offset: i64) -> u64 {
+        let offsets = u64::from(self.header.last_offset_delta.unsigned_abs()) + 1;
+        self.bytes.len() as u64 * distance(self.header.base_offset, offset) / offsets
+    }
+
     /// Adds the records from `from` to the end of the span.
     fn add_to(&mut self, span: &mut Span, from: i64) {
         let (base, end) = (self.header.base_offset, self.header.last_offset().saturating_add(1));

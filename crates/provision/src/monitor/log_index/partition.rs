@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::batches::Scan;
+use super::compaction::{CompactionWatch, LogSize};
 use super::packs::PackSample;
 use super::spans::{First, SPAN_BYTES, Spans, distance};
 use crate::client::log::Fetched;
@@ -21,7 +22,7 @@ const MAX_TOTAL_BYTES: u64 = 64 * 1024 * 1024;
 /// How often a partition that is too busy to count is sampled for its share of records.
 const SAMPLE_INTERVAL: Duration = Duration::from_mins(1);
 
-/// How long a count on a compacted topic is taken as exact. Brokers do not announce compaction.
+/// How long a count on a compacted topic is taken as exact, unless the size of the log confirms it.
 const BACKLOG_TTL: Duration = Duration::from_secs(10);
 const TOTAL_TTL: Duration = Duration::from_secs(30);
 
@@ -84,6 +85,8 @@ pub(crate) struct PartitionIndex {
     pub(super) spans: Spans,
     /// Whether compaction may remove records.
     pub(super) is_compacted: bool,
+    /// `None` unless the log is compacted and has been measured.
+    compaction: Option<Box<CompactionWatch>>,
     pub(crate) has_transactions: bool,
     /// The offset up to which records have been added to the topic's counters.
     appended_to: Option<i64>,
@@ -116,6 +119,21 @@ impl PartitionIndex {
             (self.spans, self.appended_to, self.start) = (Spans::default(), None, None);
         }
         self.appended_to.get_or_insert(end);
+    }
+
+    /// Adds a measurement of a compacted log. `None` forgets the earlier ones.
+    pub(super) fn set_size(&mut self, size: Option<LogSize>) {
+        match (&mut self.compaction, size) {
+            (Some(watch), Some(size)) => watch.latest = size,
+            (watch, size) => *watch = size.map(|size| Box::new(CompactionWatch::new(size))),
+        }
+    }
+
+    /// Compares the latest size with the batches that were read.
+    pub(super) fn check_size(&mut self) {
+        if let Some(watch) = &mut self.compaction {
+            watch.check(&self.spans);
+        }
     }
 
     /// Sets the leader epoch. A new leader may have truncated the log, which may since have grown past its old end, so
@@ -217,7 +235,7 @@ impl PartitionIndex {
         appended.estimated += if records.is_exact() { 0 } else { offsets };
         self.appended_to = Some(new.end);
         if !self.spans.is_empty() {
-            self.spans.compact(&self.anchors());
+            self.spans.compact(&self.anchors(), self.compaction.as_ref().map(|watch| watch.changed_at()));
         }
     }
 
@@ -225,6 +243,7 @@ impl PartitionIndex {
     fn anchors(&self) -> Vec<i64> {
         let positions = self.positions.iter().map(|position| position.offset);
         let mut anchors: Vec<i64> = positions.chain(self.start).chain(self.appended_to).collect();
+        anchors.extend(self.compaction.iter().flat_map(|watch| watch.anchors()));
         anchors.sort_unstable();
         anchors
     }
@@ -249,6 +268,7 @@ impl PartitionIndex {
 
     fn uncounted(&self, range: Range<i64>, max_bytes: u64, now: Instant, ttl: Duration) -> Option<i64> {
         let size = Some(self.size(&range)).filter(|size| *size <= max_bytes)?;
+        let ttl = self.compaction.as_ref().map_or(ttl, |watch| ttl.max(watch.recount_backoff()));
         self.spans.first_uncounted(range, self.fresh_since(now, ttl.max(Duration::from_secs(size / RECOUNT_RATE))))
     }
 
@@ -257,7 +277,8 @@ impl PartitionIndex {
     }
 
     fn fresh_since(&self, now: Instant, ttl: Duration) -> Option<Instant> {
-        now.checked_sub(ttl).filter(|_| self.is_compacted)
+        let recent = now.checked_sub(ttl).filter(|_| self.is_compacted)?;
+        Some(self.compaction.as_ref().and_then(|watch| watch.intact_since(now)).map_or(recent, |at| at.min(recent)))
     }
 
     fn is_backing_off(&self, purpose: Purpose, now: Instant) -> bool {

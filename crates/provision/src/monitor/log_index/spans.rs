@@ -26,7 +26,7 @@ pub(super) struct Span {
     pub(super) is_exact: bool,
     /// The first of those records, if it is known.
     pub(super) first: Option<NextRecord>,
-    /// Its approximate size in the log.
+    /// Its size in the log. A batch is divided evenly among its offsets.
     pub(super) bytes: u64,
     pub(super) read_at: Instant,
 }
@@ -89,6 +89,7 @@ impl Span {
     fn remainders(self, read: &Range<i64>, new: &[Self]) -> impl Iterator<Item = Self> {
         let inside = new.iter().filter(|new| self.start <= new.start && new.end <= self.end);
         let is_exact = self.is_exact && inside.clone().all(|new| new.is_exact);
+        let rest_bytes = self.bytes.saturating_sub(inside.clone().map(|new| new.bytes).sum());
         let rest = self.records.checked_sub(inside.map(|new| new.records).sum()).filter(|_| is_exact);
         let parts = [self.start..read.start, read.end..self.end];
         let offsets: u64 = parts.iter().map(|part| distance(part.start, part.end)).sum();
@@ -97,7 +98,7 @@ impl Span {
             // The rest cannot be divided between two parts, unless all or none of their offsets are records.
             let records = rest.filter(|rest| length == offsets || *rest == 0 || *rest >= offsets)?.min(length);
             let first = self.first.filter(|first| records > 0 && part.contains(&first.offset));
-            let bytes = self.bytes.saturating_sub(new.iter().map(|new| new.bytes).sum());
+            let bytes = rest_bytes.saturating_mul(length) / offsets;
             Some(Self { start: part.start, end: part.end, records, first, bytes, ..self })
         })
     }
@@ -115,6 +116,13 @@ impl Spans {
             count.uncounted -= distance(range.start.max(span.start), range.end.min(span.end));
         }
         count
+    }
+
+    /// The size of a range, if it consists of whole spans.
+    pub(super) fn bytes(&self, range: &Range<i64>) -> Option<u64> {
+        let spans = self.within(range);
+        let end = spans.iter().try_fold(range.start, |offset, span| (span.start == offset).then_some(span.end))?;
+        (end == range.end).then(|| spans.iter().map(|span| span.bytes).sum())
     }
 
     pub(super) fn first(&self, range: Range<i64>) -> First {
@@ -163,7 +171,8 @@ impl Spans {
     }
 
     /// Drops the spans that are not connected to one of the sorted `anchors`, and merges the others between anchors.
-    pub(super) fn compact(&mut self, anchors: &[i64]) {
+    /// Spans from before and after `expiry` stay apart, or a recount that takes several polls would never end.
+    pub(super) fn compact(&mut self, anchors: &[i64], expiry: Option<Instant>) {
         let Some(lowest) = anchors.first() else { return self.0.clear() };
         let is_anchored = |run: &&[Span]| {
             let next = anchors.get(anchors.partition_point(|anchor| *anchor < run[0].start));
@@ -179,7 +188,9 @@ impl Spans {
             let has_anchor = anchors
                 .get(anchors.partition_point(|anchor| *anchor < between.start))
                 .is_some_and(|anchor| between.contains(anchor));
-            let merges = span.end == next.start && !has_anchor && (is_uniform || span.bytes + next.bytes <= limit);
+            let have_records = span.records > 0 && next.records > 0;
+            let is_separate = has_anchor || (have_records && span.is_stale(expiry) != next.is_stale(expiry));
+            let merges = span.end == next.start && !is_separate && (is_uniform || span.bytes + next.bytes <= limit);
             if merges {
                 *span = Span {
                     start: span.start,

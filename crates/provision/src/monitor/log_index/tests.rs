@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use bytes::{BufMut as _, BytesMut};
 use krafka::__private::protocol::{Compression, Record, RecordBatch, RecordHeader};
 
+use super::compaction::LogSize;
 use super::partition::{PartitionIndex, Position, Purpose};
 use crate::client::log::Fetched;
 use crate::monitor::lag::backlog::{Appended, NextRecord};
@@ -168,7 +169,7 @@ fn a_count_is_exact_or_a_marked_upper_bound() {
                     .map(|offset| NextRecord { offset: *offset, timestamp_ms: timestamp(*offset).try_into().ok() });
                 assert!(!is_complete || !offsets.contains(&offset) || index.next_record(range) == first, "{context}");
             }
-            index.finish(&mut appended);
+            index.finish(&mut appended, now);
             assert!(!is_complete || read(&mut index, &mut model, 1, now) == 0, "seed {seed}: nothing has moved");
         }
         assert!(appended.records.abs_diff(model.readable.len() as u64) <= appended.estimated || index.is_compacted);
@@ -187,5 +188,34 @@ fn a_log_that_a_new_leader_has_rewritten_is_counted_again() {
         index.start = Some(0);
         read(&mut index, &mut model, 100, now);
         assert_eq!(index.count(0..end, now), Quantity::exact(expected));
+    }
+}
+
+#[test]
+fn a_recount_ends_even_if_each_poll_affords_one_read() {
+    for has_size in [true, false] {
+        let mut model = Model::default();
+        let mut index = PartitionIndex::default();
+        let mut now = Instant::now();
+        for _ in 0..20 {
+            let offsets = model.append(5, None);
+            model.readable.extend(offsets);
+        }
+        (index.is_compacted, index.start) = (true, Some(0));
+        index.set_end(Some(model.end));
+        let mut late_reads = 0;
+        for minute in 0..1_000 {
+            now += Duration::from_mins(1);
+            (0..10).filter(|_| minute == 30).for_each(|_| model.remove_a_record());
+            let bytes = if has_size { model.readable.len() as u64 } else { 0 };
+            index.set_size(Some(LogSize { end: model.end, bytes, in_sync_replicas: 1, at: now }));
+            let reads = read(&mut index, &mut model, 1, now);
+            late_reads += if minute > 60 { reads } else { 0 };
+            index.check_size();
+            index.finish(&mut Appended::default(), now);
+        }
+        let count = index.count(0..model.end, now);
+        assert_eq!((count.value, count.is_exact()), (model.readable.len() as u64, has_size));
+        assert!(late_reads <= if has_size { 0 } else { 60 }, "{late_reads} reads");
     }
 }
