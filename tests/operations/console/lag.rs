@@ -10,6 +10,7 @@ use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::error::KafkaError;
+use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
 use serde_json::{Value, json};
@@ -179,6 +180,45 @@ fn lag_is_what_a_consumer_reads_from_every_offset() {
             "topology_consumer_group_oldest_seconds{group_id=\"at-14\"} 2592",
         ],
     );
+}
+
+#[test]
+fn watermark_markers_are_no_lag_except_for_a_drain() {
+    // A record is `r`, and a watermark marker is `w`. A transaction ends at each dot.
+    const LOG: &str = "w.wrwrw.ww.r.ww.";
+    let topics = ["a-repartition", "a-answers", "orders"];
+    let fixture = Fixture::start(&topics);
+    let producer = fixture.producer(Some("report"));
+    for transaction in LOG.split_terminator('.') {
+        producer.begin_transaction().expect("a transaction begins");
+        for (topic, kind) in transaction.chars().flat_map(|kind| topics.map(|topic| (topic, kind))) {
+            let key = if kind == 'w' { "topology-watermark" } else { "topology-origin" };
+            let headers = OwnedHeaders::new().insert(Header { key, value: Some("1") });
+            producer.send(BaseRecord::<(), ()>::to(topic).headers(headers)).expect("the queue has room");
+        }
+        producer.commit_transaction(TIMEOUT).expect("the transaction commits");
+    }
+    let groups = [0_u8, 3, 4, 6, 12].map(|offset| (format!("at-{offset}"), offset));
+    for (group, offset) in &groups {
+        fixture.commit(group, "a-repartition", (*offset).into());
+    }
+    let console = fixture.console();
+    for (group, offset) in &groups {
+        let unread: Vec<_> = LOG.match_indices('r').map(|it| it.0).filter(|it| *it >= usize::from(*offset)).collect();
+        let verdict = if unread.is_empty() { "keeps-up" } else { "stopped" };
+        let expected =
+            json!({ "lag": unread.len(), "lag_accuracy": "exact", "verdict": verdict, "next_offset": unread.first() });
+        wait_for_partition(&console, group, &expected);
+    }
+    for (topic, records) in topics.into_iter().zip([3, 3, 11]) {
+        let expected = json!({ "records": records, "accuracy": "exact" });
+        wait_for(&console, &format!("/api/topics/{topic}/count"), "/count", &expected);
+    }
+    console.wait_for_text("/metrics", "_topic_lag{group_id=\"at-0\",topic_name=\"a-repartition\"} 3\n");
+    let servers = fixture.cluster.bootstrap_servers();
+    let arguments = ["offsets", "show", "at-12", "--format", "json", "--bootstrap-servers", &servers];
+    let listing = binary::run(fixture.folder.path(), &arguments).expect_code(0).json();
+    assert_eq!(listing["groups"][0]["partitions"][0]["lag"], 2);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Counts the records in the logs of a cluster, without transaction markers and aborted records.
+//! Counts the records in the logs of a cluster, without transaction markers, aborted records and watermark markers.
 //!
 //! Offsets alone cannot tell a record from a marker or from a gap that compaction left, so the logs are read. All
 //! groups share one index, and a range is read once, unless compaction changes it. Reading has a budget; a range that
@@ -48,6 +48,7 @@ const CLEANUP_POLICY: &str = "cleanup.policy";
 pub(crate) struct LogIndex {
     topics: BTreeMap<Arc<str>, Box<TopicIndex>>,
     budget: Budget,
+    counts_watermarks: bool,
 }
 
 #[derive(Debug)]
@@ -119,6 +120,11 @@ impl LogBounds {
 }
 
 impl LogIndex {
+    /// An index in which watermark markers are records. They can close windows, so a drain must wait for them.
+    pub(crate) fn with_watermarks() -> Self {
+        Self { counts_watermarks: true, ..Self::default() }
+    }
+
     /// Adds the offsets of all topics, unless later ones are known, and drops the topics that no longer exist.
     pub(crate) fn add_bounds(&mut self, cluster: &Cluster, LogBounds { time, topics }: LogBounds) {
         let at = Instant::now();
@@ -170,7 +176,7 @@ impl LogIndex {
     pub(crate) fn finish(&mut self, now: Instant) -> BTreeMap<Arc<str>, TopicRecords> {
         let records = |(name, topic): (&Arc<str>, &mut Box<TopicIndex>)| {
             let partitions: Box<[_]> = topic.partitions.iter().map(|index| index.records(now)).collect();
-            topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended));
+            topic.partitions.iter_mut().for_each(|index| index.finish(&mut topic.appended, now));
             let end: Option<i64> = topic.partitions.iter().map(|index| index.end).sum();
             let appended = end.map(|end| Appended { end, ..topic.appended });
             let (at_ms, cleanup_policy) = (topic.appended.at_ms, topic.cleanup_policy.clone());
@@ -215,7 +221,11 @@ impl LogIndex {
         let topic = self.topics.get_mut(name).expect("it was inserted");
         let count = count.max(metadata.as_ref().map_or(topic.partitions.len(), |metadata| metadata.partition_count()));
         topic.partitions.reserve_exact(count.saturating_sub(topic.partitions.len()));
-        topic.partitions.resize_with(count, || PartitionIndex::of_topic(name));
+        topic.partitions.resize_with(count, || {
+            let mut index = PartitionIndex::of_topic(name);
+            index.skips_watermarks &= !self.counts_watermarks;
+            index
+        });
         for info in
             metadata.iter().flat_map(|metadata| metadata.partitions_iter()).filter(|info| info.leader_epoch >= 0)
         {

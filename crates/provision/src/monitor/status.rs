@@ -27,15 +27,15 @@ pub const PROBE_DEADLINE: Duration = Duration::from_millis(1_500);
 /// partitions are shown without end offsets.
 pub const LAG_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_millis(1_500), call: Duration::from_secs(3) };
 
-/// Reads the state and lag of these groups, in the given order.
+/// Reads the state and lag of these groups, in the given order. The lag includes watermark markers.
 ///
 /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
 pub async fn group_lag(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
     let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
-    Ok(measure(connection, &names, &[]).await?.0)
+    Ok(measure(connection, &names, &[], LogIndex::with_watermarks()).await?.0)
 }
 
-/// Like [`group_lag`], but includes the subscribed partitions without a committed offset.
+/// Like [`group_lag`], but includes the subscribed partitions without a committed offset, and no watermark markers.
 pub async fn subscription_lag(
     connection: &Connection,
     subscriptions: &[Subscription],
@@ -49,10 +49,11 @@ pub async fn backlogs(
     subscriptions: &[Subscription],
 ) -> Result<(Vec<GroupStatus>, LagReport), Error> {
     let names: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
-    measure(connection, &names, subscriptions).await
+    measure(connection, &names, subscriptions, LogIndex::default()).await
 }
 
 /// Counts the lag of groups whose committed and end offsets the caller has read. Their partitions must be sorted.
+/// The lag includes watermark markers.
 pub async fn count_lag(
     connection: &Connection,
     groups: Vec<GroupStatus>,
@@ -75,17 +76,18 @@ pub async fn count_lag(
     };
     let groups = groups.into_iter().map(with_backlog).collect();
     let offsets = GroupOffsets { groups, ends, time: ListingTime::now(), listing_problem: None };
-    Ok(cluster.count_lag(&mut LogIndex::default(), offsets, &[]).await)
+    Ok(cluster.count_lag(&mut LogIndex::with_watermarks(), offsets, &[]).await)
 }
 
 async fn measure(
     connection: &Connection,
     names: &[&str],
     subscriptions: &[Subscription],
+    mut index: LogIndex,
 ) -> Result<(Vec<GroupStatus>, LagReport), Error> {
     let cluster = Cluster::connect(&with_lag_timeouts(connection)).await?;
     let offsets = cluster.groups(names, subscriptions).await?;
-    Ok(cluster.count_lag(&mut LogIndex::default(), offsets, subscriptions).await)
+    Ok(cluster.count_lag(&mut index, offsets, subscriptions).await)
 }
 
 pub(super) fn with_lag_timeouts(connection: &Connection) -> Connection {

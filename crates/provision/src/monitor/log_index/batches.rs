@@ -1,13 +1,13 @@
 //! Counts the records of a Fetch response as a `read_committed` consumer would receive them.
 //!
 //! Batch headers give the counts. A batch is decompressed only if an offset that is asked about lies inside it, if
-//! compaction may have removed its first record, or if it can have packs.
+//! compaction may have removed its first record, or if it can have packs or watermark markers.
 
 use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
-use krafka::__private::protocol::{RecordBatch, RecordBatchHeader, TimestampType};
+use krafka::__private::protocol::{Record, RecordBatch, RecordBatchHeader, TimestampType};
 
 use super::packs::PackSample;
 use super::spans::{Span, distance};
@@ -23,12 +23,16 @@ const MAX_DECODED_RECORDS: i32 = 20_000;
 const ATTRIBUTES_BYTE: usize = 22;
 const HAS_DELETE_HORIZON: u8 = 0x40;
 
+/// The header of a watermark marker, which has no key.
+const WATERMARK_HEADER: &[u8] = b"topology-watermark";
+
 /// The result of reading batches.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
     /// Contiguous spans from the requested offset on; empty if there was no whole batch.
     pub(super) spans: Vec<Span>,
     pub(super) has_transactions: bool,
+    pub(super) skips_watermarks: bool,
     /// The sample that the batches are added to, if they can have packs.
     pub(super) packs: Option<PackSample>,
 }
@@ -49,7 +53,7 @@ impl Scan {
             scan.has_transactions |= header.attributes.is_transactional;
             let is_skipped = is_aborted || header.attributes.is_control_batch;
             let end = range.end.min(header.last_offset().saturating_add(1));
-            let mut batch = Batch { header, bytes, decoded: Decoded::NotYet };
+            let mut batch = Batch { header, bytes, skips_watermarks: scan.skips_watermarks, decoded: Decoded::NotYet };
             if let Some(packs) = scan.packs.as_mut().filter(|_| !is_skipped) {
                 packs.add(batch.decode().as_ref());
             }
@@ -84,6 +88,7 @@ impl Scan {
 struct Batch {
     header: RecordBatchHeader,
     bytes: Bytes,
+    skips_watermarks: bool,
     decoded: Decoded,
 }
 
@@ -107,8 +112,9 @@ impl Batch {
         if part.is_empty() || all == 0 {
             return;
         }
-        let is_dense = all == distance(base, end);
-        let records = if is_dense || part == (base..end) {
+        let has_only_data = !self.skips_watermarks || self.records().is_some_and(|records| records.len() as u64 == all);
+        let is_dense = has_only_data && all == distance(base, end);
+        let records = if is_dense || (has_only_data && part == (base..end)) {
             Some(all.min(distance(part.start, part.end)))
         } else {
             self.records().map(|records| records.iter().filter(|record| part.contains(&record.offset)).count() as u64)
@@ -127,23 +133,30 @@ impl Batch {
         };
     }
 
-    fn decode(&self) -> Option<RecordBatch> {
-        let is_small = self.header.records_count <= MAX_DECODED_RECORDS;
-        is_small.then(|| RecordBatch::decode_with_limit(&mut self.bytes.clone(), MAX_DECODED_BYTES).ok())?
+    /// The batch without skipped watermark markers. Its offsets and timestamps are kept for [`Self::records`].
+    fn decode(&mut self) -> Option<RecordBatch> {
+        self.decoded = Decoded::Failed;
+        if self.header.records_count > MAX_DECODED_RECORDS {
+            return None;
+        }
+        let mut batch = RecordBatch::decode_with_limit(&mut self.bytes.clone(), MAX_DECODED_BYTES).ok()?;
+        batch.records.retain(|one| !(self.skips_watermarks && is_watermark(one)));
+        let records = batch.records.iter().map(|one| record(&self.header, one.offset_delta, one.timestamp_delta));
+        self.decoded = Decoded::Records(records.collect());
+        Some(batch)
     }
 
     /// The offset and the timestamp of each record; `None` if the batch is too large or corrupt.
     fn records(&mut self) -> Option<&[NextRecord]> {
         if matches!(self.decoded, Decoded::NotYet) {
-            self.decoded = self.decode().map_or(Decoded::Failed, |batch| {
-                let records = batch.records.iter();
-                Decoded::Records(
-                    records.map(|one| record(&self.header, one.offset_delta, one.timestamp_delta)).collect(),
-                )
-            });
+            self.decode();
         }
         if let Decoded::Records(records) = &self.decoded { Some(records) } else { None }
     }
+}
+
+fn is_watermark(record: &Record) -> bool {
+    record.key.is_none() && record.headers.iter().any(|header| header.key == WATERMARK_HEADER)
 }
 
 fn record(header: &RecordBatchHeader, offset_delta: i32, timestamp_delta: i64) -> NextRecord {

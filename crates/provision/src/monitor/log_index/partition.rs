@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use codec::internal::savepoint::INTERNAL_SUFFIXES;
+
 use super::batches::Scan;
 use super::compaction::{CompactionWatch, LogSize};
 use super::packs::PackSample;
@@ -88,6 +90,8 @@ pub(crate) struct PartitionIndex {
     /// `None` unless the log is compacted and has been measured.
     compaction: Option<Box<CompactionWatch>>,
     pub(crate) has_transactions: bool,
+    /// Whether the topic can have watermark markers, and they are no records.
+    pub(super) skips_watermarks: bool,
     /// The offset up to which records have been added to the topic's counters.
     appended_to: Option<i64>,
     /// The offsets and the records of recent reads, from which other ranges are estimated.
@@ -103,7 +107,11 @@ pub(crate) struct PartitionIndex {
 
 impl PartitionIndex {
     pub(super) fn of_topic(topic: &str) -> Self {
-        Self { packs: codec::pack::may_hold_packs(topic).then(Box::default), ..Self::default() }
+        Self {
+            packs: codec::pack::may_hold_packs(topic).then(Box::default),
+            skips_watermarks: INTERNAL_SUFFIXES.iter().any(|suffix| topic.ends_with(suffix)),
+            ..Self::default()
+        }
     }
 
     /// How many single records a number of this partition's Kafka records carry.
@@ -213,7 +221,11 @@ impl PartitionIndex {
         splits.extend(self.spans.boundaries().chain(self.positions.iter().filter_map(|position| position.previous)));
         splits.sort_unstable();
         splits.dedup();
-        let scan = Scan { packs: self.packs.as_ref().map(|packs| packs.aged()), ..Scan::default() };
+        let scan = Scan {
+            packs: self.packs.as_ref().map(|packs| packs.aged()),
+            skips_watermarks: self.skips_watermarks,
+            ..Scan::default()
+        };
         let scan = scan.read(fetched, offset..self.readable_end(), &splits, now)?;
         let Some(last) = scan.spans.last() else { return Ok(false) };
         let (offsets, records) = (distance(offset, last.end), scan.spans.iter().map(|span| span.records).sum::<u64>());
@@ -227,7 +239,7 @@ impl PartitionIndex {
     }
 
     /// Ends a poll: adds the new records to the topic's counters, and frees the spans that are no longer needed.
-    pub(super) fn finish(&mut self, appended: &mut Appended) {
+    pub(super) fn finish(&mut self, appended: &mut Appended, now: Instant) {
         let Some(from) = self.appended_to.filter(|_| self.end.is_some()) else { return };
         let new = from..self.readable_end().max(from);
         let (offsets, records) = (distance(new.start, new.end), self.estimate(new.clone()));
@@ -235,7 +247,7 @@ impl PartitionIndex {
         appended.estimated += if records.is_exact() { 0 } else { offsets };
         self.appended_to = Some(new.end);
         if !self.spans.is_empty() {
-            self.spans.compact(&self.anchors(), self.compaction.as_ref().map(|watch| watch.changed_at()));
+            self.spans.compact(&self.anchors(), self.recount_before(now));
         }
     }
 
@@ -268,8 +280,12 @@ impl PartitionIndex {
 
     fn uncounted(&self, range: Range<i64>, max_bytes: u64, now: Instant, ttl: Duration) -> Option<i64> {
         let size = Some(self.size(&range)).filter(|size| *size <= max_bytes)?;
-        let ttl = self.compaction.as_ref().map_or(ttl, |watch| ttl.max(watch.recount_backoff()));
-        self.spans.first_uncounted(range, self.fresh_since(now, ttl.max(Duration::from_secs(size / RECOUNT_RATE))))
+        let expiry = self.fresh_since(now, ttl.max(Duration::from_secs(size / RECOUNT_RATE)));
+        self.spans.first_uncounted(range, expiry.min(self.recount_before(now).or(expiry)))
+    }
+
+    fn recount_before(&self, now: Instant) -> Option<Instant> {
+        self.compaction.as_ref()?.recount_before(now)
     }
 
     fn size(&self, range: &Range<i64>) -> u64 {
