@@ -6,6 +6,7 @@ pub(crate) mod decision;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use provision::internal::Authorization;
 use serde::Serialize;
 use topology::Topology;
 use topology::access::{Acl, Operation, Resource, Right};
@@ -88,7 +89,7 @@ impl AclReport {
         let listing = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
         let is_open = *may_allow_everyone && acls.iter().all(|acl| acl.right.resource != Resource::Cluster);
         let is_allowed =
-            |principal| acls.iter().any(|acl| !acl.is_denial && acl.is_about(principal) && acl.right.allows(&listing));
+            |principal| Authorization::of(acls.iter().filter(|acl| !acl.is_denial), principal, &listing).is_allowed();
         principal.as_deref().filter(|principal| !is_open && !is_allowed(principal))
     }
 

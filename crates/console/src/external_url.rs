@@ -5,7 +5,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::routes;
+use crate::assets;
+use crate::ui::Section;
 
 /// The URL of the console behind a reverse proxy, such as `https://ops.example.com/kafka`, or only its path.
 ///
@@ -101,7 +102,7 @@ fn prefix(path: &str) -> Result<String, String> {
         if !segment.bytes().all(is_unreserved) {
             return Err("its path may contain only ASCII letters, digits, `/`, `-`, `_`, `.` and `~`".to_owned());
         }
-        if index == 0 && routes::is_first_segment(segment) {
+        if index == 0 && is_first_segment(segment) {
             return Err(format!(
                 "its path starts with `/{segment}`, as paths of the console do, so the console could not tell whether \
                  the proxy has removed the prefix"
@@ -113,6 +114,13 @@ fn prefix(path: &str) -> Result<String, String> {
 
 fn is_unreserved(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte)
+}
+
+/// Whether a route's path starts with this segment.
+fn is_first_segment(segment: &str) -> bool {
+    let sections = Section::MENU.into_iter().flat_map(|(_, sections)| sections).map(|section| section.entry().0);
+    let others = ["/actions", "/api", "/follow", "/login", "/metrics", "/search"];
+    sections.chain(others).chain(assets::paths()).any(|path| path.strip_prefix('/') == Some(segment))
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use crate::poller::now;
-use crate::ui::units;
+use crate::clock::now;
+use crate::units;
 
 /// The console is idle after this long without a request.
 const IDLE_AFTER: Duration = Duration::from_secs(30);

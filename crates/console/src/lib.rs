@@ -1,12 +1,12 @@
 //! The web console: it shows a running system and, if allowed, performs actions on it.
 //!
-//! | layer | modules |
+//! | subject | modules |
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
-//! | polling | `poller`, in the background; `freshness` dates and schedules its polls; `subject_names` caches the subjects; `tail` and `scans` read records, for the request from `search_query` and `zone` |
+//! | polling | `poller`, in the background; `freshness` dates and schedules its polls, with `clock`; `subject_names` caches the subjects; `tail` and `scans` read records, for the request from `search_query` and `zone` |
 //! | history | `group_lag` and `record_counts` look up the latest figures; `offset_history` and `history` retain a group's lag; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
 //! | analysis | `attention` lists problems, except those of `muted` groups; `live` and `diagram_cache` draw the data flow; `scrape` and `metric_totals` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` and `consumption` follow a key |
-//! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
+//! | output | `pages`, built from `ui` and `units`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
 //! | HTTP | `routes` and `server`; `mount` adds the path prefix and the time range to links; `confirmations` runs a confirmed write once |
 //!
 //! History, analysis and output do no I/O.
@@ -15,6 +15,7 @@ pub mod system;
 pub mod action;
 pub mod access;
 mod external_url;
+mod clock;
 mod poller;
 mod freshness;
 mod subject_names;
@@ -44,6 +45,7 @@ mod lineage;
 mod consumption;
 mod pages;
 mod ui;
+mod units;
 mod document;
 mod metrics;
 mod csv;

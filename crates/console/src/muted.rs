@@ -7,10 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use provision::GroupStatus;
 use serde::{Deserialize, Serialize};
-use topology::name::GroupId;
 
 use crate::history::Verdict;
-use crate::poller::PolledState;
 
 const VERSION: u32 = 1;
 
@@ -92,25 +90,8 @@ impl MutedGroups {
     }
 
     /// A consumer that assigns its own partitions is no member, so a new commit also counts as use.
-    fn contains(&self, status: &GroupStatus) -> bool {
+    pub(crate) fn contains(&self, status: &GroupStatus) -> bool {
         status.members == 0 && self.groups.get(&status.group).is_some_and(|then| committed(status) <= *then)
-    }
-}
-
-impl PolledState {
-    pub(crate) fn is_muted(&self, status: &GroupStatus) -> bool {
-        self.muted.contains(status) && !self.is_declared(&status.group)
-    }
-
-    /// Whether a group has no members and belongs to no service or connector of the manifest.
-    pub(crate) fn is_abandoned(&self, status: &GroupStatus) -> bool {
-        status.members == 0 && status.problem.is_none() && !self.is_declared(&status.group)
-    }
-
-    fn is_declared(&self, group: &str) -> bool {
-        let mut services = self.topology.iter().flat_map(|topology| &topology.services);
-        services.any(|service| service.group().map(GroupId::as_str) == Some(group))
-            || self.sink_of_group(group).is_some()
     }
 }
 

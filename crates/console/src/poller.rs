@@ -1,16 +1,17 @@
 //! Polls the system in the background, and holds the latest results.
 //!
 //! * `schedule`: the threads; `polls`: what each of them reads.
-//! * `cluster`: the state of brokers and replicas.
+//! * `cluster`: the state of brokers and replicas; `abandoned`: the groups that can be muted.
 
 mod schedule;
 mod polls;
 mod cluster;
+mod abandoned;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use launch::status::ProcessStatus;
 use monitoring::Sample;
@@ -23,6 +24,7 @@ use topology::Topology;
 use self::cluster::BrokerObservations;
 pub(crate) use self::cluster::{Replication, SharedLayout};
 pub(crate) use self::schedule::Poller;
+use crate::clock::now;
 use crate::events::{self, Events};
 use crate::freshness::Freshness;
 use crate::history::{DAY_MS, History, SPARSE_MS};
@@ -32,7 +34,7 @@ use crate::scrape::Instances;
 use crate::series::{Key, Metric, Store};
 use crate::system::Comparison;
 use crate::throughput::Throughput;
-use crate::ui::units;
+use crate::units;
 
 /// The error in place of a result before its first poll has ended.
 const NOT_READ_YET: &str = "the first request for it is still waiting for a response";
@@ -217,12 +219,6 @@ impl PolledState {
         self.saved_at = at;
         Some(text)
     }
-}
-
-/// The current time in milliseconds since 1970.
-pub(crate) fn now() -> u64 {
-    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Locks a mutex, ignoring poisoning.

@@ -8,9 +8,10 @@ use provision::lag::Quantity;
 use provision::observed::Partition;
 use serde_json::{Value, json};
 
+use crate::clock::now;
 use crate::freshness::Source;
-use crate::poller::{PolledState, now};
-use crate::ui::units;
+use crate::poller::PolledState;
+use crate::units;
 
 /// `None` if the leader does not respond.
 pub(crate) fn of_partition(polled: &PolledState, topic: &str, partition: &Partition) -> Option<Quantity> {

@@ -45,8 +45,8 @@ use crate::scans::Scans;
 use crate::subject_names::SubjectNames;
 use crate::system::System;
 use crate::tail::Tails;
-use crate::ui::{self, Alerts, Section, Site, View};
-use crate::{assets, attention, document};
+use crate::ui::{self, Alerts, Site, View};
+use crate::{attention, document};
 
 /// The number of requests that may query the system at once.
 const READERS: usize = 4;
@@ -115,13 +115,6 @@ pub(crate) fn router(poller: Arc<Poller>, token: String, guard: Guard) -> Router
         full_diagram_cache: DiagramCache::default(),
     });
     routes.layer(middleware::from_fn_with_state(Arc::clone(&console), freshness::track)).with_state(console)
-}
-
-/// Whether a route's path starts with this segment.
-pub(crate) fn is_first_segment(segment: &str) -> bool {
-    let sections = Section::MENU.into_iter().flat_map(|(_, sections)| sections).map(|section| section.entry().0);
-    let others = ["/actions", "/api", "/follow", "/login", "/metrics", "/search"];
-    sections.chain(others).chain(assets::paths()).any(|path| path.strip_prefix('/') == Some(segment))
 }
 
 impl Console {

@@ -6,7 +6,7 @@
 use monitoring::messages::ScanRequest;
 use monitoring::search::{Isolation, SearchRequest};
 
-use crate::poller::now;
+use crate::clock::now;
 use crate::ui::View;
 use crate::zone::{self, Edge, Zone};
 

@@ -15,6 +15,7 @@ use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
 
+use crate::acls::{AclReport, ClusterAcls};
 use crate::action::{Action, Actor};
 
 pub use monitoring::{
@@ -91,8 +92,8 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// The ACLs of the cluster and of the manifest. Default: they cannot be read.
-    fn acls(&self) -> crate::AclReport {
-        crate::AclReport::new(crate::ClusterAcls::Unreadable("this console does not list ACLs".to_owned()), None)
+    fn acls(&self) -> AclReport {
+        AclReport::new(ClusterAcls::Unreadable("this console does not list ACLs".to_owned()), None)
     }
 
     /// Searches the records of a topic.

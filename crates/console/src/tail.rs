@@ -13,8 +13,9 @@ use monitoring::SearchResult;
 use monitoring::search::{SearchRequest, TailStatus, TailUpdate};
 use serde_json::Value;
 
-use crate::poller::{Poller, lock, now};
-use crate::ui::units;
+use crate::clock::now;
+use crate::poller::{Poller, lock};
+use crate::units;
 use crate::zone::Zone;
 
 /// The maximum size of a buffer. A single larger record is still kept.

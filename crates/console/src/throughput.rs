@@ -11,7 +11,7 @@ use provision::lag::{Accuracy, Appended, LagReport, Quantity};
 use provision::observed::Partition;
 
 use crate::series::{Key, Metric, Store};
-use crate::ui::units::{self, float};
+use crate::units::{self, float};
 
 /// A rate is measured over at least this many milliseconds.
 const MIN_INTERVAL_MS: u64 = 4_000;

@@ -13,7 +13,6 @@ mod links;
 mod table;
 pub(crate) mod chart;
 pub(crate) mod json;
-pub(crate) mod units;
 
 pub(crate) use blocks::{Tile, Tone, badge, card, card_with, empty, notice, staleness, tiles, unavailable};
 pub(crate) use links::{
@@ -23,3 +22,5 @@ pub(crate) use links::{
 pub(crate) use page::{Page, Section, login, not_found};
 pub(crate) use table::Table;
 pub(crate) use view::{Alerts, Site, View};
+
+pub(crate) use crate::units;

@@ -6,7 +6,6 @@
 
 mod client;
 mod server;
-pub(crate) mod socket;
 
 pub use client::{Client, connect};
 pub use server::{ProbeFactory, Server, serve};

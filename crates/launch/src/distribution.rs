@@ -5,15 +5,14 @@
 
 mod maven;
 pub(crate) mod plugin;
-mod version;
 
 use std::path::{Path, PathBuf};
 
-pub use version::KafkaVersion;
 use worktree::Files;
 
 use crate::java::{Java, Places};
 use crate::proc::identity::RunId;
+pub use crate::version::KafkaVersion;
 use crate::{Error, Progress};
 
 /// An installation of Apache Kafka, with a Java runtime for it.

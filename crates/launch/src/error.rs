@@ -6,7 +6,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::ports::TakenPort;
+use crate::port_conflict::TakenPort;
 
 /// Why a local environment could not be started, observed or stopped.
 #[derive(Debug, thiserror::Error)]

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::Error;
 use crate::command::Helper;
-use crate::distribution::KafkaVersion;
 use crate::proc::identity::RunId;
+use crate::version::KafkaVersion;
 
 /// A Java runtime.
 #[derive(Clone, Debug, PartialEq, Eq)]

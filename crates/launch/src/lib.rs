@@ -19,6 +19,8 @@
 //! * [`background`]: a process that serves a data directory without a supervisor.
 //! * [`status`]: the status report of the running processes.
 //!
+//! The private modules define what several of these share.
+//!
 //! An outline of `topology up`:
 //!
 //! ```no_run
@@ -55,12 +57,17 @@ pub mod java;
 pub mod kafka;
 pub mod lock;
 pub mod logs;
+mod port_conflict;
 pub mod ports;
+mod probe;
 pub mod proc;
 pub mod run;
+mod socket;
+mod spec;
 pub mod state;
 pub mod status;
 pub mod supervisor;
+mod version;
 
 pub use error::Error;
 pub use supervisor::{Kind, ProcessSpec};

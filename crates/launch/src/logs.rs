@@ -3,12 +3,10 @@
 //! Lines are stored as the process wrote them. The current file is `NAME.log`; older files are `NAME.log.1` and so on.
 
 mod follow;
-mod pump;
 mod read;
 mod sink;
 
 pub use follow::Follow;
-pub(crate) use pump::Pumps;
 pub use read::tail;
 pub use sink::Rotation;
 pub(crate) use sink::Sink;

@@ -5,14 +5,14 @@
 //! error names that process; the port is never changed silently.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 
 use crate::Error;
 use crate::folder::{EnvironmentFolder, write_atomically};
+pub use crate::port_conflict::TakenPort;
 use crate::proc::identity::random;
-use crate::proc::owner::{Owner, owner_of};
+use crate::proc::owner::owner_of;
 
 /// Setting this environment variable to `1` makes [`Mode::from_environment`] return [`Mode::Any`].
 pub const ANY_PORT_VARIABLE: &str = "TOPOLOGY_ANY_PORT";
@@ -85,27 +85,6 @@ impl PortRequest {
     /// Requests a port that the user configured: see [`Firmness::Demanded`].
     pub fn demanded(label: impl Into<String>, port: u16) -> Self {
         Self { label: label.into(), preferred: port, firmness: Firmness::Demanded }
-    }
-}
-
-/// A requested port that another process uses.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TakenPort {
-    /// The purpose of the port.
-    pub label: String,
-    /// The port.
-    pub port: u16,
-    /// The process that listens on the port, if it is visible to this user.
-    pub owner: Option<Owner>,
-}
-
-impl fmt::Display for TakenPort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "port {} (for {}) is taken by ", self.port, self.label)?;
-        match &self.owner {
-            Some(owner) => owner.fmt(f),
-            None => f.write_str("a process that is not visible to this user"),
-        }
     }
 }
 

@@ -16,7 +16,7 @@ use worktree::Files;
 use crate::Error;
 use crate::folder::{Project, write_atomically};
 use crate::proc::identity::{Identity, RunId};
-use crate::supervisor::{Kind, Port, ProcessSpec};
+use crate::spec::{Kind, Port, ProcessSpec};
 
 /// The lifecycle phase of a supervised process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::proc::usage::{SAMPLE_INTERVAL, Sample, Usage};
+use crate::spec::{Kind, Port};
 use crate::state::{ProcessRecord, State, now_millis};
-use crate::supervisor::{Kind, Port};
 
 /// A snapshot of an environment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

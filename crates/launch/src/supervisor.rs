@@ -8,10 +8,9 @@ mod action;
 mod backoff;
 mod event;
 mod order;
-mod probe;
+mod pump;
 mod runner;
 mod shutdown;
-mod spec;
 mod stability;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,14 +23,14 @@ use tokio::sync::{broadcast, watch};
 pub use action::Action;
 pub use backoff::Settings;
 pub use event::{Event, Events, Stream};
-pub use probe::{Check, CustomProbe, Probe};
 pub(crate) use runner::describe_exit;
-pub use spec::{Kind, Port, ProcessSpec, Restart};
 
 use crate::error::NotReady;
 use crate::folder::{EnvironmentFolder, Project};
+pub use crate::probe::{Check, CustomProbe, Probe};
 use crate::proc::identity::RunId;
 use crate::run::Run;
+pub use crate::spec::{Kind, Port, ProcessSpec, Restart};
 use crate::state::{Phase, ProcessRecord, State, StateStore};
 use crate::status::Status;
 use crate::{Error, logs};

@@ -2,12 +2,11 @@
 //!
 //! * `control`: a connector that the manifest owns, and waiting for its state.
 //! * `change`: pausing, stopping, resuming and restarting it, and changing its offsets.
-//! * `progress`: when the offsets of a source last moved; `tails`: the newest records of topics.
+//! * `progress`: when the offsets of a source last moved.
 //! * `snapshot`: copying the tables of a source again.
 
 mod control;
 mod change;
-mod tails;
 mod progress;
 pub(crate) mod snapshot;
 

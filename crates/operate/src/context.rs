@@ -17,8 +17,7 @@ use std::sync::Arc;
 use launch::folder::Project as StateFolder;
 use provision::Connection;
 use records::partitions::PartitionId;
-use records::read::Range;
-use records::{Cluster, Partitions, Payload, Reader, Record};
+use records::{Cluster, Partitions, Payload};
 use schema::suggest::nearest;
 use topology::Topology;
 use topology::ir;
@@ -112,12 +111,6 @@ impl ClusterContext {
     /// A client that fetches schemas by id.
     pub fn schemas(&self) -> Result<RegistrySchemas, Failure> {
         RegistrySchemas::of(&self.connection)
-    }
-
-    /// The first record in an offset range, or `None` if the range has only gaps.
-    pub(crate) fn first_record(&self, partition: &PartitionId, range: Range) -> Result<Option<Record>, Failure> {
-        let ranges = BTreeMap::from([(partition.clone(), range)]);
-        interrupt::block_on(async { Ok(Reader::open(&self.cluster, ranges)?.next().await?) })
     }
 
     /// The given partitions of a topic, or all its partitions if `numbers` is empty. Fails for an unknown number.

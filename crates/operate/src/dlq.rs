@@ -12,7 +12,7 @@ use records::dlq_headers::DeadLetterHeaders;
 use records::headers::Header;
 use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Partitions, Place, Reader, Record, timestamp};
+use records::{Partitions, Place, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use topology::ir::{Connector, Service};
@@ -20,6 +20,7 @@ use topology::ir::{Connector, Service};
 use crate::context::{ClusterContext, Decoded, Owner};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
@@ -181,7 +182,7 @@ impl<'c> DeadLetterQueue<'c> {
         filter: DlqFilter<'_>,
         mut each: impl FnMut(Record, DeadLetterHeaders) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let mut reader = Reader::open(&self.context.cluster, self.queue.ranges())?;
+        let mut reader = log::read(&self.context.cluster, self.queue.ranges())?;
         self.unrecognized.store(0, Ordering::Relaxed);
         while let Some(record) = reader.next().await? {
             let Some(headers) = self.headers(&record) else {

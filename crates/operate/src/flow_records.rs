@@ -7,13 +7,14 @@ use codec::flow_record::{FlowRecord, KEY, TailSearch};
 use records::partitions::PartitionId;
 use records::read::Range;
 use records::write::NewRecord;
-use records::{Cluster, Partitions, Reader, Writer};
+use records::{Cluster, Partitions, Writer};
 use topology::Topology;
 use topology::ir::Service;
 
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 /// The time limit of one search.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -109,7 +110,7 @@ async fn search(
         if ranges.is_empty() {
             return Ok(());
         }
-        let mut reader = Reader::open(cluster, ranges)?;
+        let mut reader = log::read(cluster, ranges)?;
         while let Some(record) = reader.next().await? {
             if let Some(search) = searches.get_mut(&record.place.topic) {
                 search.add(record.key.as_deref(), record.value.as_deref());

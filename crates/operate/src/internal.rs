@@ -26,7 +26,7 @@ pub mod affected;
 pub mod local;
 pub mod group_status;
 pub mod console;
-pub mod databases;
+pub mod savepoint;
 pub mod adoption;
 pub mod registry_export;
 pub mod import;
@@ -35,7 +35,8 @@ pub mod throughput;
 pub use monitoring::content;
 
 pub mod backfill {
-    pub use crate::rebuild::backfill::{Backfill, missing_history, stages_from_now};
+    pub use crate::plan::migration::stages_from_now;
+    pub use crate::rebuild::backfill::{Backfill, missing_history};
 }
 
 pub mod remedy {
@@ -44,8 +45,8 @@ pub mod remedy {
     pub use crate::rebuild::confirmation::{Confirmation, require_confirmation};
 }
 
-pub mod savepoint {
-    pub use crate::savepoint::stop::stop_at_savepoints;
+pub mod databases {
+    pub use crate::databases::{DatabaseFinding, diagnose, findings, schemas};
 }
 
 pub mod snapshot {
@@ -62,9 +63,10 @@ pub mod offsets {
 }
 
 pub mod migrate {
-    pub use crate::migrate::{
-        MigrationReport, PathMigration, ProcessorMigration, StoreReport, candidates, changes_paths, is_on_new_path,
-        needs_conversion, needs_savepoint, require_no_conflict, require_no_rebuild,
+    pub use crate::migrate::{MigrationReport, PathMigration, ProcessorMigration, StoreReport};
+    pub use crate::plan::migration::{
+        candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_conflict,
+        require_no_rebuild,
     };
 }
 

@@ -3,6 +3,7 @@
 //! Operations return typed reports and print nothing. In reading order:
 //! * [`failure`]: why an operation failed; [`event`]: its progress; [`interrupt`]: signal handling.
 //! * [`context`]: the connection to a cluster, with what the manifest declares about its topics and consumer groups.
+//! * `log`: reading records, and consumer lag.
 //! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
 //!   [`program`]: running a service's executable outside its consumer group; [`settings`]: checking its settings.
 //! * [`plan`]: planning changes to a cluster, with the safety checks of `topology plan`.
@@ -18,6 +19,7 @@
 //! * [`monitor`]: the data that the console shows; [`schema_diff`]: the differences between two schemas.
 //! * [`text`]: making untrusted text safe to print; `git`: reading files at a revision;
 //!   `flow_records`: reading the flows that changelogs have recorded.
+//! * `files`: access to the files of a project; `databases`: the checks and the schemas of captured tables.
 //! * `internal`: what only the command line needs; `aliases`: the earlier names of public items.
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
 
@@ -25,6 +27,7 @@ pub mod failure;
 pub mod event;
 pub mod interrupt;
 pub mod context;
+mod log;
 pub mod local;
 pub mod instance;
 pub mod program;
@@ -48,6 +51,8 @@ pub mod schema_diff;
 pub mod text;
 mod flow_records;
 mod git;
+mod files;
+mod databases;
 #[doc(hidden)]
 pub mod internal;
 mod aliases;

@@ -4,14 +4,12 @@
 //! then stop at a savepoint, and the new build converts the stores in one transaction. An edit that only changes the
 //! format of partial aggregates needs the savepoint, but no conversion.
 //!
-//! * `preconditions`: what a plan must show before a migration, and the order of several.
 //! * `paths`: hands the records of a topic over from one path of processors to another.
 //! * `abandoned`: the internal topics that only the old flow reads.
 //! * `process`: runs the new build, and shows its progress.
 //! * `dropped`: discards the pending results of removed stages.
 //! * `settings`: the settings with which results may be derived.
 
-mod preconditions;
 mod paths;
 mod abandoned;
 mod dropped;
@@ -34,17 +32,12 @@ use topology::compatibility::internal::StoreChange;
 use topology::ir::Service;
 
 pub use self::paths::PathMigration;
-pub(crate) use self::preconditions::cannot_migrate;
-pub use self::preconditions::{
-    candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_conflict,
-    require_no_rebuild,
-};
 use self::process::MigratorProcess;
 use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
+use crate::log::backlog;
 use crate::pause::{self, ChangeOptions};
-use crate::plan::backlog;
 use crate::program::ServiceProgram;
 use crate::{FORMAT_VERSION, interrupt, local, savepoint};
 

@@ -2,9 +2,7 @@
 //!
 //! A page must load even if the cluster is large or the registry is down, so reads here are limited in time and size.
 
-mod lag;
 mod history;
-mod log_scan;
 mod scan;
 mod search;
 mod tail;
@@ -31,9 +29,6 @@ pub use self::entity::entity_history;
 pub use self::error_groups::dead_letters_by_error;
 pub use self::history::LagHistory;
 pub use self::instances::{Directory, ServiceAddress};
-pub use self::lag::observe_lag;
-pub(crate) use self::lag::{delayed, observe_backlogs};
-pub(crate) use self::log_scan::{Extent, TopicReader};
 pub use self::process::{process_details, process_log};
 pub use self::produce::{preview_record, produce_record, sample_record};
 pub use self::scan::{scan, search_topics};
@@ -41,3 +36,4 @@ pub use self::search::search;
 pub use self::subjects::{schema_fields, subject_names, subjects, versions};
 pub use self::tail::{tail, tail_topic};
 pub use self::unread::unreadable_dead_letters;
+pub use crate::log::lag::observe_lag;

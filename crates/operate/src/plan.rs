@@ -29,9 +29,9 @@
 //! * `key_versions`: the registered versions that keys are pinned to.
 //! * `encoding`: keys and values that get another encoding than the existing records have.
 //!
-//! They read through `sample`, `backlog` and `read`. `origin` identifies the project, `inputs` plans again after a run
+//! They read through `sample` and `read`. `origin` identifies the project, `inputs` plans again after a run
 //! has waited for others, and `saved` checks a saved plan against a fresh one. `pipeline` compares Git revisions, and
-//! `partial` limits a plan to some resources.
+//! `partial` limits a plan to some resources. `migration` reads from a plan which processors need one.
 
 pub(crate) mod compare;
 mod internal_partitions;
@@ -48,7 +48,7 @@ mod wire_format;
 mod key_versions;
 pub(crate) mod encoding;
 mod sample;
-pub(crate) mod backlog;
+pub(crate) mod migration;
 mod read;
 mod origin;
 pub(crate) mod inputs;

@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use records::copy::Copier;
 use records::dlq_headers::retry_record;
 use records::read::Range;
-use records::{Point, Reader, Writer};
+use records::{Point, Writer};
 use serde::Serialize;
 use topology::ir::Service;
 
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::log;
 use crate::offsets::{self, OffsetChange, Selection};
 use crate::pause::ChangeOptions;
 use crate::{FORMAT_VERSION, interrupt};
@@ -104,7 +105,7 @@ pub fn range(
 
 async fn copy(context: &ClusterContext, group: &Group, ranges: &[PartitionRange]) -> Result<usize, Failure> {
     let ranges = ranges.iter().map(|it| ((it.topic.clone(), it.partition), Range { from: it.from, to: Some(it.to) }));
-    let mut copier = Copier::new(Reader::open(&context.cluster, ranges.collect::<BTreeMap<_, _>>())?);
+    let mut copier = Copier::new(log::read(&context.cluster, ranges.collect::<BTreeMap<_, _>>())?);
     let (writer, retry, mut count) = (Writer::connect(&context.cluster)?, group.owner.retry_topic(), 0);
     while let Some(batch) = copier.next(|record| Some(retry_record(record, group.name(), &retry))).await? {
         writer.write(&batch.copies, |_| {}).await?;

@@ -3,10 +3,8 @@
 //! `codec::internal::savepoint` has the algorithm, which services share.
 //!
 //! * [`clients`]: its access to the cluster.
-//! * [`stop`]: the savepoint before `topology up` stops a processor.
 
-mod clients;
-pub(crate) mod stop;
+pub(crate) mod clients;
 
 use std::sync::atomic::Ordering;
 
@@ -112,14 +110,14 @@ impl Savepoint {
         lease.retire(flow.map(|flow| savepoint::flow_digest(&flow, identities, internal)));
     }
 
-    fn claim(client: &GroupClient<'_>) -> Result<Self, SavepointError> {
+    pub(crate) fn claim(client: &GroupClient<'_>) -> Result<Self, SavepointError> {
         let cluster = &client.context.cluster;
         let id = savepoint::group(client.group.id());
         let lease = Lease::acquire(clients::messages(cluster, &id)?, client.topics())?;
         Ok(Self { lease: lease.map(|lease| (lease, cluster.clone(), id)), is_group_empty: false })
     }
 
-    fn drain(&self, client: &GroupClient<'_>) -> Result<bool, SavepointError> {
+    pub(crate) fn drain(&self, client: &GroupClient<'_>) -> Result<bool, SavepointError> {
         self.lease().map_or(Ok(false), |lease| savepoint::drain(lease, client))
     }
 

@@ -223,6 +223,7 @@ pub mod internal {
     pub use crate::engine::plan::stakes::unreviewed_losses;
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
+    pub use crate::resource::acl::authorization::{Authorization, overrides};
     pub use crate::resource::connector::catalog::{Catalogs, read_catalogs};
     pub use crate::resource::connector::risk::{LOST_DELETIONS, captures_changes};
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};

@@ -1,37 +1,18 @@
-//! Evaluates ACLs as Kafka's `StandardAuthorizer` does.
-//!
-//! A DENY overrides every ALLOW. `All` covers each operation. An ALLOW of Read, Write, Delete or Alter implies Describe,
-//! and one of AlterConfigs implies DescribeConfigs; a DENY implies nothing. Super users and
-//! `allow.everyone.if.no.acl.found` are broker settings, and are not evaluated.
+//! Lists what each principal may do to a resource.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use provision::internal::Authorization;
 use serde::Serialize;
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::access::{Acl, Operation, Resource, Right};
 
 use super::AclEntry;
-
-/// Whether a principal may perform an operation.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(tag = "decision", content = "hosts", rename_all = "snake_case")]
-pub(crate) enum Decision<'a> {
-    /// Allowed from every host.
-    Allowed,
-    /// Allowed from every host but these.
-    AllowedExcept(Vec<&'a str>),
-    /// Allowed from these hosts only.
-    AllowedFrom(Vec<&'a str>),
-    /// DENY rules cover all hosts, or every host that an ALLOW names.
-    Denied,
-    /// No ACL allows the operation.
-    NotAllowed,
-}
 
 /// What one principal may do to a resource. `User:*` stands for every principal that has no entry of its own.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct PrincipalAccess<'a> {
     pub(crate) principal: &'a str,
-    pub(crate) operations: BTreeMap<Operation, Decision<'a>>,
+    pub(crate) operations: BTreeMap<Operation, Authorization<'a>>,
     /// The ACLs for the resource that name this principal. The ACLs of `User:*` also apply, but are not listed here.
     pub(crate) acls: Vec<AclEntry<'a>>,
 }
@@ -60,40 +41,8 @@ pub(crate) fn decide<'e, 'a: 'e>(
     entries: impl IntoIterator<Item = &'e AclEntry<'a>>,
     principal: &str,
     right: &Right,
-) -> Decision<'a> {
-    let (mut allowed, mut denied) = (BTreeSet::new(), BTreeSet::new());
-    for AclEntry { acl, .. } in entries.into_iter().filter(|it| it.is_evaluated() && it.acl.is_about(principal)) {
-        if acl.is_denial && acl.right.denies(right) {
-            denied.insert(acl.host.as_str());
-        } else if !acl.is_denial && acl.right.allows(right) {
-            allowed.insert(acl.host.as_str());
-        }
-    }
-    let remaining: Vec<&str> = allowed.difference(&denied).copied().collect();
-    if denied.contains(Acl::ANY_HOST) || (remaining.is_empty() && !allowed.is_empty()) {
-        Decision::Denied
-    } else if allowed.is_empty() {
-        Decision::NotAllowed
-    } else if !allowed.contains(Acl::ANY_HOST) {
-        Decision::AllowedFrom(remaining)
-    } else if denied.is_empty() {
-        Decision::Allowed
-    } else {
-        Decision::AllowedExcept(Vec::from_iter(denied))
-    }
-}
-
-/// Whether a DENY overrides an ALLOW for at least one principal, operation and resource name. Hosts are ignored.
-pub(crate) fn overrides(deny: &Acl, allow: &Acl) -> bool {
-    let (one, other) = (&deny.right, &allow.right);
-    let covers = |wide: &Right, narrow: &Right| match wide.pattern {
-        Pattern::Literal => wide.name == "*" || wide.name == narrow.name,
-        Pattern::Prefixed => narrow.name.starts_with(&wide.name),
-    };
-    (deny.is_about(&allow.principal) || allow.is_about(&deny.principal))
-        && (one.operation == other.operation || [one.operation, other.operation].contains(&Operation::All))
-        && one.resource == other.resource
-        && (covers(one, other) || covers(other, one))
+) -> Authorization<'a> {
+    Authorization::of(entries.into_iter().filter(|entry| entry.is_evaluated()).map(|entry| entry.acl), principal, right)
 }
 
 /// The operations that brokers check on a resource type.
@@ -112,16 +61,9 @@ pub(crate) fn operations(resource: Resource) -> &'static [Operation] {
     }
 }
 
-impl Decision<'_> {
-    /// Whether the operation is allowed from at least one host.
-    pub(crate) fn is_allowed(&self) -> bool {
-        !matches!(self, Self::Denied | Self::NotAllowed)
-    }
-}
-
 impl PrincipalAccess<'_> {
     /// Whether the operation is allowed from at least one host.
     pub(crate) fn may(&self, operation: Operation) -> bool {
-        self.operations.get(&operation).is_some_and(Decision::is_allowed)
+        self.operations.get(&operation).is_some_and(Authorization::is_allowed)
     }
 }

@@ -6,9 +6,10 @@ use provision::lag::Accuracy;
 use topology::graph::EdgeOverlay;
 
 use super::health;
-use crate::poller::{PolledState, now};
+use crate::clock::now;
+use crate::poller::PolledState;
 use crate::throughput::Rate;
-use crate::ui::units;
+use crate::units;
 
 /// Fills in an edge into a topic. Kafka has no rates per producer, so each edge shows the topic's total rate.
 pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, producers: usize) -> String {

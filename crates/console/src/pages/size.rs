@@ -5,7 +5,7 @@ use std::fmt;
 use provision::Layout;
 use provision::observed::Partition;
 
-use crate::ui::units;
+use crate::units;
 
 /// The bytes of all replicas. It is a lower bound if a broker with a replica has not reported its log directories.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]

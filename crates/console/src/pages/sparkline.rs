@@ -5,7 +5,7 @@ use provision::lag::Accuracy;
 
 use crate::history::{History, WINDOW_MS};
 use crate::offset_history::{OffsetHistory, Point};
-use crate::ui::units::duration;
+use crate::units::duration;
 
 const WIDTH: u64 = 160;
 const HEIGHT: u64 = 28;

@@ -11,7 +11,8 @@ use topology::name::TopicName;
 
 use super::config;
 use super::size::Size;
-use crate::poller::{PolledState, now};
+use crate::clock::now;
+use crate::poller::PolledState;
 use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
 use crate::{record_counts, scrape};

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use provision::observed::{BrokerLiveness, Partition};
 use provision::{ClusterLiveness, Layout};
 
-use super::{PolledState, now};
+use super::PolledState;
+use crate::clock::now;
 use crate::events::{Event, EventKind};
 use crate::freshness::Source;
 

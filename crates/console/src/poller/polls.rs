@@ -9,7 +9,8 @@ use provision::lag::GroupBacklog;
 use topology::Topology;
 use topology::ir::{FailureRole, Reading, Service, Then};
 
-use super::{PolledState, Poller, lock, now};
+use super::{PolledState, Poller, lock};
+use crate::clock::now;
 use crate::events::{Event, EventKind};
 use crate::freshness::{Outcome, Source};
 use crate::history::DAY_MS;

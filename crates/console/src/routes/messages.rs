@@ -13,13 +13,13 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{Console, Routes, Shared, json};
+use crate::clock::now;
 use crate::consumption::{Consumption, Readers};
 use crate::freshness::Source;
 use crate::lineage::{self, LineageTopic};
 use crate::pages::messages;
 use crate::pages::messages::follow::Followed;
 use crate::pages::topic::{self, Tab};
-use crate::poller::now;
 use crate::scans::{ScanStatus, Snapshot};
 use crate::search_query::{self, topic_request};
 use crate::tail::TailSnapshot;

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use monitoring::{InstanceReport, InstanceScrape};
 
 use super::exposition::{Counts, Exposition};
-use crate::ui::units::float;
+use crate::units::float;
 
 /// The window over which rates are averaged.
 const WINDOW_MS: u64 = 60_000;

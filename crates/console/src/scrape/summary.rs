@@ -7,7 +7,7 @@ use topology::Topology;
 use topology::ir::{Service, StageId};
 
 use super::{Counter, Counts, Exposition, Instance, Period};
-use crate::ui::units::float;
+use crate::units::float;
 
 /// The figures of a service. A rate is per second, and `None` if no instance has one.
 #[derive(Clone, Debug, Default, Serialize)]

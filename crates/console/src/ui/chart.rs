@@ -7,8 +7,9 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::{View, card, units};
+use crate::clock::now;
 use crate::events::{Event, EventKind};
-use crate::poller::{PolledState, now};
+use crate::poller::PolledState;
 use crate::series::{self, Key, Metric, Point};
 use crate::throughput::Rate;
 

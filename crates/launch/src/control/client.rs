@@ -7,10 +7,11 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 
-use super::{Request, Response, socket};
+use super::{Request, Response};
 use crate::Error;
 use crate::folder::Project;
 use crate::proc::identity::boot_id;
+use crate::socket;
 use crate::state::State;
 use crate::status::Status;
 use crate::supervisor::{Action, Changes, Event, Others, ProcessSpec, Urgency};

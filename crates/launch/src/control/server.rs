@@ -12,8 +12,9 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::task::{JoinHandle, JoinSet};
 use worktree::Files;
 
-use super::{Request, Response, socket};
+use super::{Request, Response};
 use crate::Error;
+use crate::socket;
 use crate::state::{self, State};
 use crate::supervisor::{Check, Events, Probe, ProcessSpec, Supervisor};
 

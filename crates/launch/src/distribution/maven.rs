@@ -8,10 +8,8 @@ use worktree::Files;
 use super::{KafkaVersion, Lookup, MARKER, jars_in};
 use crate::command::Helper;
 use crate::proc::identity::RunId;
+use crate::version::ZOOKEEPER_VERSION;
 use crate::{Error, Progress};
-
-/// The ZooKeeper version that ships with Kafka 3.9.
-pub(super) const ZOOKEEPER_VERSION: &str = "3.8.4";
 
 /// Downloads into a temporary directory, and then atomically renames it to `folder`.
 pub(super) async fn fetch(

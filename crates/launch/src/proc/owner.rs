@@ -1,29 +1,8 @@
 //! Finds the process that listens on a port.
 
-use std::fmt;
-
 use super::identity::PROCESS_VARIABLE;
 use super::{command_line, environment_variable};
-
-/// The process that listens on a port.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Owner {
-    /// The process id.
-    pub pid: u32,
-    /// Its command line, shortened.
-    pub command: String,
-    /// If a supervisor started the process: a description with its name and working directory.
-    pub supervised: Option<String>,
-}
-
-impl fmt::Display for Owner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.supervised {
-            Some(supervised) => write!(f, "process {} ({supervised})", self.pid),
-            None => write!(f, "process {} (`{}`)", self.pid, self.command),
-        }
-    }
-}
+pub use crate::port_conflict::Owner;
 
 /// The process that listens on a TCP port, if it is visible to this user.
 pub fn owner_of(port: u16) -> Option<Owner> {

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use crate::control::socket;
 use crate::folder::Project;
 use crate::proc::group::{signal_group, signal_process};
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, boot_id};
 use crate::proc::{all_pids, command_line, environment_variable, is_of_this_user};
+use crate::socket;
+use crate::spec::Kind;
 use crate::state::{self, State};
-use crate::supervisor::Kind;
 use crate::{Error, Progress};
 
 /// A process that outlived its supervisor and has now been stopped.

@@ -13,9 +13,10 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::backoff::{ExitHistory, RestartDecision};
-use super::probe::{Probe, if_listening};
+use super::pump::Pumps;
 use super::{Event, ProcessSpec, Restart, Shared};
-use crate::logs::{Pumps, Sink};
+use crate::logs::Sink;
+use crate::probe::{Probe, if_listening};
 use crate::proc::group::Group;
 use crate::proc::identity::{Identity, PROCESS_VARIABLE, PROJECT_VARIABLE, RUN_VARIABLE, random};
 use crate::state::{Phase, ProcessRecord, State, now_millis, reports_failure};

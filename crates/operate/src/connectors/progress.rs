@@ -14,10 +14,10 @@ use serde_json::Value;
 use topology::Topology;
 use topology::ir::{Connector, ConnectorKind, SourceTopicRole};
 
-use super::tails::Tails;
 use super::{ConnectorHealth, ConnectorSummary};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log::tails::Tails;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// How far back each partition of an offset topic is read. Sources share it, and its newest segment is not compacted.

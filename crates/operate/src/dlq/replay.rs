@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 
 use records::copy::Copier;
 use records::dlq_headers::{DeadLetterHeaders, retry_record};
-use records::{Place, Reader, Record, Writer};
+use records::{Place, Record, Writer};
 use serde::Serialize;
 
 use super::{DeadLetterQueue, DlqFilter, needs_state};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 /// Which dead letters to replay, and how.
 #[derive(Clone, Copy, Debug, Default)]
@@ -117,7 +118,7 @@ impl DeadLetterQueue<'_> {
     /// Copies the matching dead letters, and returns how many were sent.
     async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
         let Self { context, owner, queue, stateless_inputs, .. } = self;
-        let mut copier = Copier::new(Reader::open(&context.cluster, queue.ranges())?);
+        let mut copier = Copier::new(log::read(&context.cluster, queue.ranges())?);
         let writer = Writer::connect(&context.cluster)?;
         let (retry_topic, before) = (owner.retry_topic(), queue.replayed.clone());
         let is_replayed = |place: &Place| {

@@ -32,7 +32,8 @@ pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
 use crate::connectors::SourceProgress;
 use crate::failure::Failure;
-use crate::monitor::{self, DlqCounts, LagHistory, ServiceAddress};
+use crate::log::lag::observe_backlogs;
+use crate::monitor::{DlqCounts, LagHistory, ServiceAddress};
 
 /// The error message for a request that needs `topology up` while it is not running.
 const UP_EXITED: &str = "`topology up` is not running";
@@ -118,8 +119,7 @@ impl Backend {
         let failure = lock(&self.reassignment).failure();
         self.request(async move {
             let processes = async { Some(Status::observe(state?).await) };
-            let (processes, (sample, report)) =
-                tokio::join!(processes, monitor::observe_backlogs(&poller, topology.as_deref()));
+            let (processes, (sample, report)) = tokio::join!(processes, observe_backlogs(&poller, topology.as_deref()));
             (Sample { processes, failure, ..sample }, report)
         })
     }
@@ -128,7 +128,7 @@ impl Backend {
     pub fn dead_letters(&self) -> Result<Vec<DlqSummary>, Failure> {
         let is_compacted = |topic: &str| {
             let policy = self.topic_settings(topic).into_iter().flatten().find(|it| it.name == "cleanup.policy");
-            policy.and_then(|policy| policy.value).is_some_and(|policy| policy.contains("compact"))
+            policy.and_then(|policy| policy.value).is_none_or(|policy| policy.contains("compact"))
         };
         // The lock is released, so that a page does not wait for a poll.
         let mut counts = std::mem::take(&mut *lock(&self.dead_letters));

@@ -14,7 +14,7 @@ use topology::Topology;
 use ureq::Agent;
 
 use crate::internal::local::console::{PROCESS, TOKEN};
-use crate::monitor::delayed;
+use crate::log::lag::delayed;
 
 /// If the console takes longer than this to respond, the statuses are those of the single poll.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);

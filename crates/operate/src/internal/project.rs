@@ -1,7 +1,5 @@
 //! Finds, loads and checks the project that a command works on.
 
-mod files;
-
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,9 +10,9 @@ use topology::name::EnvironmentName;
 use topology::source::Sources;
 use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology, UPDATES_AS_RECORDS};
 
-pub use self::files::{OnDisk, check_paths, read_file, refused};
 use crate::context::ClusterContext;
 use crate::failure::Failure;
+pub use crate::files::{OnDisk, check_paths, read_file, refused};
 
 const MANIFEST: &str = "topology.yaml";
 

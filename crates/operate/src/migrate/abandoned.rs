@@ -8,8 +8,8 @@ use super::StoreReport;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log::backlog;
 use crate::plan::abandoned::SUFFIXES;
-use crate::plan::backlog;
 
 /// A report for the stage of each such topic.
 pub(super) fn reports(plan: &Plan, service: &Service) -> Vec<StoreReport> {

@@ -9,12 +9,13 @@ use records::offsets::Commit;
 use records::partitions::PartitionId;
 use records::read::Range;
 use records::write::NewRecord;
-use records::{Partitions, Reader, Writer};
+use records::{Partitions, Writer};
 
 use super::{ProcessorMigration, StoreReport};
 use crate::failure::Failure;
 use crate::flow_records::{self, LastFlows};
 use crate::interrupt;
+use crate::log;
 
 /// The prefix of the changelog keys that belong to no entry.
 const RESERVED: &[u8] = b"\xff\xfftopology-";
@@ -82,7 +83,7 @@ impl ProcessorMigration<'_> {
         let bounds = self.context.client.bounds(&partitions)?.into_iter();
         let ranges = bounds.map(|(partition, bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) }));
         interrupt::block_on(async {
-            let mut reader = Reader::open(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
             let hasher = RandomState::new();
             let mut keys = HashSet::new();
             while let Some(record) = reader.next().await? {

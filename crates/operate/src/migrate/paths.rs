@@ -30,6 +30,7 @@ use topology::ir::Cluster;
 use crate::context::ClusterContext;
 use crate::event::Observer;
 use crate::failure::Failure;
+use crate::plan::migration::needs_savepoint;
 use crate::plan::paths;
 use crate::{flow_records, interrupt};
 
@@ -59,7 +60,7 @@ impl<'a> PathMigration<'a> {
         let edit = interrupt::block_on(async { Ok(Box::pin(edit).await) })?;
         let change = edit.change().map_err(|reason| refusal(&reason, "run the command again"))?;
         let records = edit.records_after(&change).into_iter().map(|flow| (flow.group.clone(), flow)).collect();
-        let converted = topology.services.iter().filter(|service| super::needs_savepoint(plan, service));
+        let converted = topology.services.iter().filter(|service| needs_savepoint(plan, service));
         let converted = converted.map(|service| service.name.to_string()).collect();
         let mut migration = Self { context, topology, edit, change, records, converted, is_forced: false };
         let environment = topology.environment(context.environment.as_deref());

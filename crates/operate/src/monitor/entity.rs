@@ -12,9 +12,9 @@ use codec::admin::{HistoryOutput, HistoryRequest, Reply, TimelineEvent, Timeline
 use launch::proc::identity::RunId;
 use launch::state::State;
 use monitoring::{EntityEvent, EntityHistory};
+use records::Record;
 use records::partitioner::partition_of;
 use records::read::Range;
-use records::{Reader, Record};
 use serde_json::Value;
 use tokio::time::timeout;
 use topology::Topology;
@@ -24,6 +24,7 @@ use super::decoding::RecordDecoder;
 use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 use crate::program::ServiceProgram;
 
 /// The maximum number of events in a history.
@@ -104,7 +105,7 @@ impl Entity<'_> {
         let ranges = bounds.map(|(id, bounds)| (id, Range { from: bounds.first, to: Some(bounds.end) })).collect();
         let (mut records, mut history, mut offset) = (VecDeque::new(), EntityHistory::default(), 0);
         let is_complete = interrupt::runtime()?.block_on(async {
-            let mut reader = Reader::open(&context.cluster, ranges)?;
+            let mut reader = log::read(&context.cluster, ranges)?;
             let reading = async {
                 while let Some(record) = reader.next().await? {
                     offset = record.place.offset;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use monitoring::messages::{DETAILS, DlqErrors, DlqQuery, ErrorGroup};
 use records::dlq_headers::DeadLetterHeaders;
-use records::{Reader, Record, timestamp};
+use records::{Record, timestamp};
 use serde_json::json;
 use tokio::time::timeout;
 use topology::name::TopicName;
@@ -18,6 +18,7 @@ use crate::context::ClusterContext;
 use crate::dlq::DeadLetterQueue;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 /// The time limits for reading one queue, in the overview of all services and on the page of one service.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(3);
@@ -58,7 +59,7 @@ fn read(
 ) -> Result<DlqErrors, Failure> {
     let (mut groups, mut unrecognized) = (BTreeMap::<String, PendingGroup>::new(), 0);
     let reading = async {
-        let mut reader = Reader::open(&context.cluster, queue.ranges())?;
+        let mut reader = log::read(&context.cluster, queue.ranges())?;
         while let Some(record) = reader.next().await? {
             let Some(headers) = queue.headers(&record) else {
                 unrecognized += 1;

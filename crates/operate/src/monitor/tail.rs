@@ -11,13 +11,13 @@ use records::Point;
 use records::internal::Tally;
 
 use super::decoding::size;
-use super::log_scan::{Extent, PartitionScan, TopicReader};
 use super::scan::criteria::Criteria;
 use super::scan::matcher::Match;
 use super::scan::range::ScanRange;
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log::scan::{Extent, PartitionScan, TopicReader};
 
 const DEFAULT_START: Point = Point::Relative(-50);
 
@@ -65,7 +65,7 @@ pub fn tail_topic(
     let criteria = new_criteria()?;
     let run = async {
         let (partitions, from) = (request.scan.partitions.as_slice(), range.from.unwrap_or(DEFAULT_START));
-        let mut reader = TopicReader::open(context, (topic.as_str(), partitions), from, request.isolation).await?;
+        let mut reader = TopicReader::look_up(context, (topic.as_str(), partitions), from, request.isolation).await?;
         reader.start(Extent::Follow);
         let mut tail = Tail { reader, tally: criteria.tally(), criteria };
         let mut created = Instant::now();

@@ -12,9 +12,10 @@ use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 use topology::name::GroupId;
 
+use super::PlanRequest;
+use super::migration::{is_on_new_path, needs_conversion};
 use super::state::refuse_new_paths;
-use super::{PlanRequest, backlog};
-use crate::migrate::{is_on_new_path, needs_conversion};
+use crate::log::backlog;
 
 /// The suffixes of the internal topics that carry records from one sub-topology to another.
 pub(crate) const SUFFIXES: [&str; 3] = codec::internal::savepoint::INTERNAL_SUFFIXES;

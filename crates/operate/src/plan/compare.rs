@@ -13,8 +13,8 @@ use super::{
     PlanReport, PlanRequest, abandoned, derived_stores, encoding, growth, history, internal_partitions, key_versions,
     origin, partial, partitioning, paths, pipeline, state, truncated_sources, wire_format,
 };
+use crate::databases;
 use crate::failure::Failure;
-use crate::internal::databases;
 
 /// The resources that the manifest declares, including ACLs.
 pub fn declared(request: &PlanRequest<'_>) -> Desired {

@@ -9,7 +9,8 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::ir::{FlowTopic, Input, Part, Processor, Service};
 
-use super::{backlog, read, sample};
+use super::{read, sample};
+use crate::log::{self, backlog};
 
 /// A sub-topology whose changelogs get more partitions.
 struct Growth<'t> {
@@ -26,7 +27,7 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
     for growth in all(topology, observed) {
         let changelogs = growth.changelogs.iter().map(|topic| topic.name.as_str());
         // Empty changelogs mean that the stores never ran: even an empty store records its partition count.
-        let bounds = read::bounds(&read::partitions(changelogs, observed, usize::MAX), connection).ok();
+        let bounds = log::bounds(&read::partitions(changelogs, observed, usize::MAX), connection).ok();
         let written: Option<BTreeSet<i32>> = bounds.map(|all| {
             all.into_iter().filter(|(_, bounds)| bounds.first < bounds.end).map(|((_, number), _)| number).collect()
         });

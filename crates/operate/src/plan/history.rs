@@ -13,7 +13,8 @@ use records::partitioner::partition_of;
 use topology::Topology;
 use topology::ir::{Input, Operation, Part, Processor, Service, Start, Topic};
 
-use super::{backlog, sample};
+use super::sample;
+use crate::log::backlog;
 
 /// If this many keys match an earlier partition count, the chance of a coincidence is below one in a million.
 const MIN_KEYS: usize = 32;

@@ -9,6 +9,7 @@ use records::partitions::{Bounds, PartitionId};
 use records::{Reader, Record};
 
 use super::read;
+use crate::log;
 
 /// The time limit for the whole sample.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -57,7 +58,7 @@ pub(super) async fn search(
         return found;
     }
     let search = async {
-        let mut reader = read::open(&partitions, connection, |_, bounds| bounds.first)?;
+        let mut reader = log::read_from(&partitions, connection, |_, bounds| bounds.first)?;
         while let Some(record) = reader.next().await? {
             let value = record.value.filter(|_| record.key.as_deref() == Some(key));
             found.extend(value.map(|value| (record.place.topic, value)));
@@ -77,7 +78,7 @@ pub(super) async fn first_records(
         (read::partitions([topic].into_iter(), observed, SAMPLE_PARTITIONS), BTreeMap::<_, Vec<_>>::new());
     let search = async {
         let range = |_: &PartitionId, bounds: Bounds| bounds.first..bounds.end.min(bounds.first + SAMPLE_OFFSETS);
-        let mut reader = read::open_ranges(&partitions, connection, range)?;
+        let mut reader = log::read_within(&partitions, connection, range)?;
         while let Some(record) = reader.next().await? {
             first.entry(record.place.partition).or_default().push(record);
         }
@@ -109,7 +110,7 @@ pub(super) async fn lack_checkpoints<'t>(
 }
 
 fn open(partitions: &[PartitionId], connection: &Connection) -> Result<Reader, records::Error> {
-    read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - SAMPLE_OFFSETS))
+    log::read_from(partitions, connection, |_, bounds| bounds.first.max(bounds.end - SAMPLE_OFFSETS))
 }
 
 async fn sample(

@@ -11,8 +11,9 @@ use records::partitions::PartitionId;
 use topology::Topology;
 use topology::compatibility::internal::BackfillScope;
 
+use super::migration::stages_from_now;
 use super::read;
-use crate::rebuild::backfill::stages_from_now;
+use crate::log;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many offsets are searched for the first record of a partition.
@@ -47,13 +48,13 @@ pub(crate) async fn read(
     if partitions.is_empty() {
         return Ok(Vec::new());
     }
-    let bounds = read::bounds(partitions, connection)?.into_iter();
+    let bounds = log::bounds(partitions, connection)?.into_iter();
     let truncated: Vec<PartitionId> = bounds.filter(|(_, bounds)| bounds.first > 0).map(|(id, _)| id).collect();
     let mut times = BTreeMap::new();
     if !truncated.is_empty() {
         let search = async {
             let mut reader =
-                read::open_ranges(&truncated, connection, |_, it| it.first..it.end.min(it.first + SAMPLE_OFFSETS))?;
+                log::read_within(&truncated, connection, |_, it| it.first..it.end.min(it.first + SAMPLE_OFFSETS))?;
             while let Some(record) = reader.next().await? {
                 times.entry((record.place.topic, record.place.partition)).or_insert(record.timestamp);
             }

@@ -18,9 +18,9 @@ use topology::compatibility::{allows_state_change, allows_stranded_results};
 use topology::ir::Service;
 
 pub use self::marks::RefusalMarks;
+use super::migration::cannot_migrate;
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
-use crate::migrate::cannot_migrate;
 use crate::plan::PlanRequest;
 
 /// A notice for each stage whose state is converted or must be rebuilt, and the marks that `apply` must commit.

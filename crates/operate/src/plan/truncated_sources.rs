@@ -7,6 +7,7 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 
 use super::read;
+use crate::log;
 
 pub(super) fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
     let rebuilt: BTreeSet<String> = plan.notices.iter().filter_map(rebuilt_processor).cloned().collect();
@@ -20,7 +21,7 @@ pub(super) fn check(topology: &Topology, observed: &Observed, connection: &Conne
         }
         let mut deleted = BTreeMap::<String, i64>::new();
         // An error does not fail the plan, because the replay or the reset repeats this check.
-        for ((topic, _), bounds) in read::bounds(&partitions, connection).unwrap_or_default() {
+        for ((topic, _), bounds) in log::bounds(&partitions, connection).unwrap_or_default() {
             *deleted.entry(topic).or_default() += bounds.first;
         }
         for (topic, offsets) in deleted.into_iter().filter(|(_, offsets)| *offsets > 0) {

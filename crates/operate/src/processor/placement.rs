@@ -5,16 +5,17 @@
 use std::collections::BTreeMap;
 
 use codec::placement::{self, Placement};
+use records::Record;
 use records::partitioner::partition_of;
 use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Reader, Record};
 use topology::Topology;
 use topology::ir::{Input, Service};
 
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 use crate::offsets::Offsets;
 
 /// How many offsets of a partition are read. Records from before the partition count was raised come first.
@@ -78,7 +79,7 @@ fn find(
     limit: usize,
 ) -> Result<Vec<Record>, Failure> {
     let read = async {
-        let (mut reader, mut found) = (Reader::open(&context.cluster, ranges)?, Vec::new());
+        let (mut reader, mut found) = (log::read(&context.cluster, ranges)?, Vec::new());
         while found.len() < limit
             && let Some(record) = reader.next().await?
         {

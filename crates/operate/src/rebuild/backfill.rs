@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use codec::internal::migration::Verb;
 use launch::supervisor::Action;
 use provision::Plan;
-use provision::plan::{Change, Notice};
+use provision::plan::Notice;
 use topology::Topology;
 use topology::compatibility::internal::BackfillScope;
 use topology::ir::Service;
@@ -123,23 +123,6 @@ pub fn missing_history(
 ) -> Result<Vec<String>, Failure> {
     let group = context.group(service.name.as_str())?;
     Ok(super::warnings(topology, service, &super::truncated(&group)))
-}
-
-/// The stages of a processor whose values include an edit only from now on.
-pub fn stages_from_now(plan: &Plan, topology: &Topology, service: &Service) -> BTreeSet<String> {
-    let Some(own) = service.processor().filter(|_| !service.is_aggregate()) else { return BTreeSet::new() };
-    let is_from_now = |line: &String| [Verb::Add, Verb::Continue].iter().any(|verb| line.contains(&verb.to_string()));
-    let edited = plan.notices.iter().filter_map(|notice| {
-        let Notice::StoreChanged { processor, stage, verbs, .. } = notice else { return None };
-        (processor == service.name.as_str() && verbs.iter().any(is_from_now)).then(|| stage.clone())
-    });
-    let added = plan.steps.iter().filter(|step| step.risks.iter().any(is_from_now)).filter_map(|step| {
-        let Change::CreateTopic(new) = &step.change else { return None };
-        let topics = topology.flow_topics(service);
-        let changelog = topics.iter().find(|topic| topic.name.as_str() == new.topic.as_str())?;
-        Some(own.stage(changelog.role.stage()).name.to_string())
-    });
-    edited.chain(added).collect()
 }
 
 /// Runs `replace` at a savepoint. If it has replaced the rows, it returns whether the instances already had this flow.

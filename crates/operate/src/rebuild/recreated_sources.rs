@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::source_ids;
+use records::Record;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
-use records::{Reader, Record};
 use topology::Topology;
 use topology::ir::Service;
 
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 /// The sources whose earlier topic has contributed to the state.
 pub(super) fn find(
@@ -45,7 +46,7 @@ pub(super) fn earlier(
     interrupt::block_on(async {
         let topics = provision::observe::placement(&context.connection, &sources).await?.topics;
         let current = |topic: &str| u128::from_str_radix(topics.get(topic)?.id.as_deref()?, 16).ok();
-        let (mut reader, mut recreated) = (Reader::open(&context.cluster, ranges)?, BTreeSet::new());
+        let (mut reader, mut recreated) = (log::read(&context.cluster, ranges)?, BTreeSet::new());
         while let Some(Record { key, value, place, .. }) = reader.next().await? {
             let Some((topic, id)) = key.as_deref().and_then(source_ids::parse_key) else { continue };
             if !sources.contains(topic) || current(topic).is_some_and(|current| current != id) {

@@ -7,17 +7,18 @@ use codec::internal::savepoint::{GroupTopics, MessageGroup, Partition, Processor
 use records::Cluster;
 use records::internal::{committed, is_denied};
 use records::partitions::Partitions;
-use records::read::{Range, Reader};
+use records::read::Range;
 use tokio::time::timeout;
 
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The group of a processor.
-pub(super) struct GroupClient<'a> {
+pub(crate) struct GroupClient<'a> {
     pub(super) context: &'a ClusterContext,
     pub(super) group: &'a Group,
     topics: GroupTopics,
@@ -33,7 +34,7 @@ pub(super) fn messages(cluster: &Cluster, id: &str) -> Result<Box<dyn MessageGro
 }
 
 impl<'a> GroupClient<'a> {
-    pub(super) fn connect(
+    pub(crate) fn connect(
         context: &'a ClusterContext,
         group: &'a Group,
         is_interrupted: &'a dyn Fn() -> bool,
@@ -66,7 +67,7 @@ impl ProcessorGroup for GroupClient<'_> {
     fn topic_with_record(&self, ranges: &Ranges) -> Result<Option<String>, SavepointError> {
         let ranges = ranges.iter().map(|(id, range)| (id.clone(), Range { from: range.start, to: Some(range.end) }));
         let read = async {
-            let mut reader = Reader::open(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
             let record = timeout(READ_TIMEOUT, reader.next()).await;
             Ok(record.map_err(|_| Failure::environment("the read of its internal topics has timed out"))??)
         };
@@ -94,6 +95,6 @@ fn denied_or_failed(error: records::Error) -> SavepointError {
     if is_denied(&error) { SavepointError::Denied } else { failed(error) }
 }
 
-pub(super) fn failed(error: impl Into<Failure>) -> SavepointError {
+pub(crate) fn failed(error: impl Into<Failure>) -> SavepointError {
     SavepointError::Cluster(error.into().problem())
 }

@@ -19,7 +19,7 @@ use self::omissions::{ReportedOmissions, is_routine};
 use crate::context::{ClusterContext, Decoded, RegistrySchemas};
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::monitor::{Extent, TopicReader};
+use crate::log::scan::{Extent, TopicReader};
 
 /// How long a scan that follows a topic tolerates a filter that fits no record, before it reports that.
 const REPORT_DELAY: Duration = Duration::from_secs(1);
@@ -113,7 +113,7 @@ impl<'a> TopicScan<'a> {
         isolation: Isolation,
     ) -> Result<Self, Failure> {
         let runtime = interrupt::runtime()?;
-        let reader = runtime.block_on(TopicReader::open(context, partitions, from, isolation))?;
+        let reader = runtime.block_on(TopicReader::look_up(context, partitions, from, isolation))?;
         Ok(Self { context, reader, runtime, extent: Extent::UntilEnd, deserializers: Deserializers::default() })
     }
 

@@ -5,6 +5,7 @@ mod observe;
 mod wire;
 mod resource_ids;
 pub(crate) mod authorized;
+pub(crate) mod authorization;
 pub(crate) mod index;
 pub(crate) mod diff;
 pub(crate) mod risk;

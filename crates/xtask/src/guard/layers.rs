@@ -1,6 +1,9 @@
 //! Checks that each top-level module of the large crates imports only lower layers, which rules out import cycles.
 
 mod broker;
+mod console;
+mod launch;
+mod operate;
 mod provision;
 mod runtime;
 mod topology;
@@ -10,13 +13,21 @@ use std::path::Path;
 
 use crate::shell;
 
-const CRATES: [&Layered; 4] = [&broker::CRATE, &provision::CRATE, &runtime::CRATE, &topology::CRATE];
+const CRATES: [&Layered; 7] = [
+    &broker::CRATE,
+    &console::CRATE,
+    &launch::CRATE,
+    &operate::CRATE,
+    &provision::CRATE,
+    &runtime::CRATE,
+    &topology::CRATE,
+];
 
 /// A crate whose top-level modules are ordered.
 struct Layered {
     /// Its source directory, relative to the workspace.
     source: &'static str,
-    /// The top-level modules, lowest first. Modules of one layer do not import each other.
+    /// The top-level modules and items, lowest first. Modules of one layer do not import each other.
     layers: &'static [&'static [&'static str]],
     restrictions: &'static [Restriction],
 }
@@ -76,9 +87,7 @@ impl Layered {
         let mut found = Vec::new();
         for (line, number) in lines.filter(|(line, _)| !line.trim_start().starts_with("//")) {
             let mut report = |problem: &str| found.push(format!("{source}/{path}:{number}: {problem}"));
-            for rest in line.split("crate::").skip(1).chain(line.split(&to_root).skip(1)) {
-                let target =
-                    rest.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
+            for target in line.split("crate::").skip(1).chain(line.split(&to_root).skip(1)).flat_map(first_segments) {
                 if target != module && self.layer(target).is_none_or(|target| target >= own) {
                     report(&format!("`{module}` imports `{target}`, which is not a lower layer"));
                 }
@@ -93,13 +102,21 @@ impl Layered {
     }
 }
 
+/// The first segment of a path, or that of each path in a flat list. Any other list gives an empty name.
+fn first_segments(text: &str) -> impl Iterator<Item = &str> {
+    let list = text.strip_prefix('{').and_then(|list| list.strip_suffix("};")).filter(|list| !list.contains('{'));
+    let paths = list.map_or_else(|| vec![text], |list| list.split(", ").collect());
+    paths.into_iter().filter_map(|path| path.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next())
+}
+
 #[cfg(test)]
 mod tests {
     use super::runtime::CRATE;
 
     #[test]
     fn lower_layers_and_tests_may_be_imported() {
-        let text = "use crate::record::time;\nuse super::raw;\n// crate::streams\nmod tests {\n    use crate::testing;";
+        let text =
+            "use crate::{client, record};\nuse super::raw;\n// crate::streams\nmod tests {\n    use crate::testing;";
         assert_eq!(CRATE.check("engine/worker.rs", text), [""; 0]);
     }
 

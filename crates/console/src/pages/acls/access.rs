@@ -2,11 +2,12 @@
 
 use axum::response::Html;
 use maud::{Markup, html};
+use provision::internal::Authorization;
 use topology::Topology;
 use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::{labels, lookup, scope, source_badge, source_notice};
-use crate::acls::decision::{self, Decision, PrincipalAccess};
+use crate::acls::decision::{self, PrincipalAccess};
 use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls};
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
@@ -71,7 +72,8 @@ fn summary(report: &AclReport, rows: &[PrincipalAccess<'_>], operation: Operatio
         _ if may_be_open => Tile::new(label, "Possibly anyone").tone(Tone::Warning),
         _ if names.is_empty() => Tile::new(label, "Super users only"),
         _ if names.contains(&Acl::ANY_PRINCIPAL) => {
-            let is_limited = |row: &PrincipalAccess<'_>| row.operations.get(&operation) != Some(&Decision::Allowed);
+            let is_limited =
+                |row: &PrincipalAccess<'_>| row.operations.get(&operation) != Some(&Authorization::Allowed);
             let value = if rows.iter().any(is_limited) { "Everyone, with exceptions" } else { "Everyone" };
             Tile::new(label, value).tone(Tone::Warning).detail("through an ACL of User:*")
         }
@@ -102,7 +104,7 @@ fn table<'a>(
     for &operation in main {
         table = table
             .text(labels::operation(operation), move |row| match &row.operations[&operation] {
-                Decision::NotAllowed if is_needed(row, operation) => without_acl(report),
+                Authorization::NotAllowed if is_needed(row, operation) => without_acl(report),
                 decision => cell(decision, allowed),
             })
             .sorted_by(move |row| row.operations[&operation].clone());
@@ -140,18 +142,18 @@ fn without_acl(report: &AclReport) -> Markup {
     }
 }
 
-fn cell(decision: &Decision<'_>, (tone, allowed): (Tone, &str)) -> Markup {
+fn cell(decision: &Authorization<'_>, (tone, allowed): (Tone, &str)) -> Markup {
     match decision {
-        Decision::Denied => ui::badge(Tone::Bad, "Denied"),
-        Decision::NotAllowed => html! { span .muted { "No ACL" } },
+        Authorization::Denied => ui::badge(Tone::Bad, "Denied"),
+        Authorization::NotAllowed => html! { span .muted { "No ACL" } },
         _ => html! { (ui::badge(tone, allowed)) (hosts(decision)) },
     }
 }
 
-fn hosts(decision: &Decision<'_>) -> Markup {
+fn hosts(decision: &Authorization<'_>) -> Markup {
     match decision {
-        Decision::AllowedFrom(hosts) => html! { " " small .hosts { "only from " (hosts.join(", ")) } },
-        Decision::AllowedExcept(hosts) => html! { " " small .hosts { "except from " (hosts.join(", ")) } },
+        Authorization::AllowedFrom(hosts) => html! { " " small .hosts { "only from " (hosts.join(", ")) } },
+        Authorization::AllowedExcept(hosts) => html! { " " small .hosts { "except from " (hosts.join(", ")) } },
         _ => html! {},
     }
 }

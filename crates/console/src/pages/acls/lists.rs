@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
+use provision::internal::{Authorization, overrides};
 use topology::access::{Acl, Operation, Resource};
 
 use super::labels::{self, ResourcePattern};
-use crate::acls::decision::{Decision, decide, overrides};
+use crate::acls::decision::decide;
 use crate::acls::{AclEntry, AclStatus};
 use crate::ui::{self, Table, Tone, View, units};
 
@@ -156,7 +157,7 @@ fn effect(entry: &AclEntry<'_>, entries: &[AclEntry<'_>]) -> Markup {
         _ if denials(entries).any(|deny| overrides(deny, entry.acl)) => {
             html! { " " span .bad { "A DENY overrides all or part of it." } }
         }
-        Decision::Allowed if !entry.is_evaluated() => html! { " " span .muted { "A broader ACL allows it." } },
+        Authorization::Allowed if !entry.is_evaluated() => html! { " " span .muted { "A broader ACL allows it." } },
         _ => html! {},
     }
 }

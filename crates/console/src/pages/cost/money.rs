@@ -2,7 +2,7 @@
 
 use topology::cost::Amount;
 
-use crate::ui::units;
+use crate::units;
 
 /// Whole dollars, as a range or a lower bound if the price is not exact.
 pub(super) fn dollars(amount: Amount) -> String {

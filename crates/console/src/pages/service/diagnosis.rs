@@ -8,9 +8,9 @@ use provision::lag::Quantity;
 
 use super::output::{Log, is_error};
 use super::{Snapshot, Tab};
+use crate::clock::now;
 use crate::events::EventKind;
 use crate::history::Verdict;
-use crate::poller::now;
 use crate::scrape::Counter;
 use crate::ui::{self, Tone, json, units};
 

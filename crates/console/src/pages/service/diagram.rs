@@ -7,8 +7,8 @@ use topology::graph::{self, Edge, EdgeKind, Group, Health, NodeKind, Overlay};
 use topology::ir::{Processor, Stage, StageId};
 
 use super::{Snapshot, Tab};
+use crate::clock::now;
 use crate::history::DAY_MS;
-use crate::poller::now;
 use crate::scrape::StageSummary;
 use crate::ui::{self, units};
 

@@ -13,7 +13,7 @@ use topology::ir::Service;
 
 use super::PathMigration;
 use crate::failure::Failure;
-use crate::migrate::needs_savepoint;
+use crate::plan::migration::needs_savepoint;
 use crate::plan::paths::on_cluster;
 
 impl PathMigration<'_> {

@@ -8,12 +8,13 @@ use records::internal::committed;
 use records::offsets::Commit;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
-use records::{Cluster, Partitions, Reader};
+use records::{Cluster, Partitions};
 
 use super::PathMigration;
 use crate::context::{self, ClusterContext};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::log;
 use crate::offsets::Offsets;
 use crate::plan::paths::on_cluster;
 
@@ -43,7 +44,7 @@ impl PathMigration<'_> {
             (partition.clone(), Range { from: one.min(other), to: Some(one.max(other)) })
         });
         interrupt::block_on(async {
-            let mut reader = Reader::open(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
             while let Some(record) = reader.next().await? {
                 if !record.is_watermark() {
                     return Ok(count);

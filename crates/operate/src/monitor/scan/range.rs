@@ -12,7 +12,7 @@ use records::partitions::PartitionId;
 use records::{Point, timestamp};
 
 use super::page::Direction;
-use crate::monitor::log_scan::Selection;
+use crate::log::scan::Selection;
 
 /// In a cursor, the start of a range that begins at the log start offset.
 pub(super) const LOG_START: i64 = -1;

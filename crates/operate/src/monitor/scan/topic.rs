@@ -13,7 +13,7 @@ use super::matcher::Match;
 use super::page::{Direction, Page};
 use super::range::{LOG_START, ScanRange};
 use crate::failure::Failure;
-use crate::monitor::log_scan::{self, PartitionScan, Selection, omitted};
+use crate::log::scan::{self as log_scan, PartitionScan, Selection, omitted};
 
 /// The maximum size of the records of a scan, shared by its topics.
 const MAX_BYTES: usize = 24_000_000;

@@ -18,6 +18,7 @@ use topology::Topology;
 use topology::compatibility::{RowSchemas, Unreadable};
 use topology::ir::StoredRows;
 
+use crate::log;
 use crate::plan::read;
 use crate::plan::sample::CHECKPOINT;
 
@@ -97,7 +98,7 @@ async fn contents(
     partitions: &[PartitionId],
     connection: &Connection,
 ) -> Result<BTreeMap<i32, PartitionContent>, records::Error> {
-    let mut reader = read::open(partitions, connection, |_, bounds| bounds.first)?;
+    let mut reader = log::read_from(partitions, connection, |_, bounds| bounds.first)?;
     let mut contents = BTreeMap::<i32, PartitionContent>::new();
     while let Some(record) = reader.next().await? {
         contents.entry(record.place.partition).or_default().add(record, store);

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use monitoring::omission::{Omission, OmissionReason};
 
 use super::ScanEvent;
-use crate::monitor::TopicReader;
+use crate::log::scan::TopicReader;
 
 /// What a scan has reported.
 #[derive(Default)]

@@ -1,10 +1,12 @@
-//! Evaluates a set of ACLs as Kafka's authorizer does, without scanning all of them for each check.
+//! Finds and evaluates the ACLs of a resource, without scanning all of them for each check.
 
 use std::collections::HashMap;
 
 use topology::access::{Acl, Operation, Pattern, Resource, Right};
 
-/// The wildcard for resource names and hosts.
+use super::authorization::Authorization;
+
+/// The wildcard for resource names.
 const WILDCARD: &str = "*";
 
 /// A principal at an address. The host `*` is an address that no ACL names.
@@ -46,18 +48,14 @@ impl<'a> AclIndex<'a> {
     /// Whether the ACLs allow a client the operation `target`; `None` if no ACL covers the resource.
     pub(super) fn allows(&self, client: Requester<'_>, target: &Right) -> Option<bool> {
         let matching = self.matching(target);
-        let applies = |acl: &&&Acl| acl.is_about(client.principal) && (acl.host == WILDCARD || acl.host == client.host);
-        let applicable = || matching.iter().filter(applies);
-        let is_denied = applicable().any(|acl| acl.is_denial && acl.right.denies(target));
-        let is_allowed = applicable().any(|acl| !acl.is_denial && acl.right.allows(target));
-        (!matching.is_empty()).then_some(is_allowed && !is_denied)
+        (!matching.is_empty())
+            .then(|| Authorization::of(matching, client.principal, target).is_allowed_from(client.host))
     }
 
     /// Like [`Self::allows`], for a principal whose address is unknown.
     pub(super) fn allows_from_some_host(&self, principal: &str, target: &Right) -> Option<bool> {
-        let allowed = |acl: &Acl| self.allows(Requester { principal, host: &acl.host }, target) == Some(true);
         let matching = self.matching(target);
-        (!matching.is_empty()).then(|| matching.into_iter().filter(|acl| acl.is_about(principal)).any(allowed))
+        (!matching.is_empty()).then(|| Authorization::of(matching, principal, target).is_allowed())
     }
 
     fn entry(&mut self, acl: &'a Acl) -> &mut Vec<&'a Acl> {

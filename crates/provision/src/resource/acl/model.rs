@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use topology::access::{Acl, Right};
 use topology::name::PrincipalName;
 
+use super::authorization::Authorization;
 use crate::resource::extension::ObservedExtension;
 use crate::resource::state::DesiredAccess;
 
@@ -52,13 +53,10 @@ pub enum Decision {
 
 /// Evaluates these ACLs for a principal that is not a super user.
 pub fn decision(acls: &[Acl], principal: &str, right: &Right) -> Decision {
-    let allows = |acl: &Acl| !acl.is_denial && acl.is_about(principal) && acl.right.allows(right);
-    if acls.iter().any(|acl| acl.keeps(principal, right)) {
-        Decision::Denied
-    } else if acls.iter().any(allows) {
-        Decision::Allowed
-    } else {
-        Decision::NotAllowed
+    match Authorization::of(acls, principal, right) {
+        Authorization::Denied => Decision::Denied,
+        Authorization::NotAllowed => Decision::NotAllowed,
+        Authorization::Allowed | Authorization::AllowedExcept(_) | Authorization::AllowedFrom(_) => Decision::Allowed,
     }
 }
 

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Error;
 
+/// The ZooKeeper version that ships with Kafka 3.9.
+pub(crate) const ZOOKEEPER_VERSION: &str = "3.8.4";
+
 /// A version of Apache Kafka: three numbers, such as `4.3.1`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -48,7 +51,7 @@ impl KafkaVersion {
 
     /// The first required jar that `jars` lacks.
     pub(crate) fn missing_jar(&self, jars: &[PathBuf]) -> Option<String> {
-        let zookeeper = self.has_zookeeper().then(|| format!("zookeeper-{}.jar", super::maven::ZOOKEEPER_VERSION));
+        let zookeeper = self.has_zookeeper().then(|| format!("zookeeper-{ZOOKEEPER_VERSION}.jar"));
         let logging = if self.has_zookeeper() { "slf4j-reload4j-" } else { "log4j-slf4j-impl-" };
         let mut needed =
             vec![format!("kafka_2.13-{self}.jar"), format!("kafka-clients-{self}.jar"), logging.to_owned()];

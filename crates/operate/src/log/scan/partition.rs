@@ -29,13 +29,13 @@ const BYTES_PER_OFFSET: i64 = 256;
 const FETCH_BYTES: Range<i32> = 16 << 10..4 << 20;
 
 /// The state of a scan in one partition.
-pub(in crate::monitor) struct PartitionScan {
-    pub(in crate::monitor) id: PartitionId,
+pub(crate) struct PartitionScan {
+    pub(crate) id: PartitionId,
     pub(super) leader: Option<i32>,
     /// The requested offsets that can be read; `None` if their lookup failed.
-    pub(in crate::monitor) readable: Option<Range<i64>>,
+    pub(crate) readable: Option<Range<i64>>,
     /// The offsets that are read next.
-    pub(in crate::monitor) window: Range<i64>,
+    pub(crate) window: Range<i64>,
     /// The requested offset or time, while the log has not reached it. A live tail skips the records before it.
     pub(super) future_start: Option<Point>,
     /// The log start offset, the last stable offset and the high watermark.
@@ -79,11 +79,11 @@ impl PartitionScan {
         }
     }
 
-    pub(in crate::monitor) fn log_start(&self) -> i64 {
+    pub(crate) fn log_start(&self) -> i64 {
         self.start
     }
 
-    pub(in crate::monitor) fn log_end(&self) -> i64 {
+    pub(crate) fn log_end(&self) -> i64 {
         self.end
     }
 
@@ -103,7 +103,7 @@ impl PartitionScan {
     }
 
     /// Moves a live tail to the end of what it can read.
-    pub(in crate::monitor) fn skip_backlog(&mut self) {
+    pub(crate) fn skip_backlog(&mut self) {
         let end = if self.blocked_since.is_some() { self.stable } else { self.end };
         if self.is_reading() {
             self.skip(OmissionReason::RateLimit, end);
@@ -111,17 +111,17 @@ impl PartitionScan {
     }
 
     /// Whether the partition has failed, and is not read any further.
-    pub(in crate::monitor) fn is_abandoned(&self) -> bool {
+    pub(crate) fn is_abandoned(&self) -> bool {
         self.is_abandoned
     }
 
     /// The error of the partition, if a retry cannot resolve it.
-    pub(in crate::monitor) fn permanent_error(&self) -> Option<String> {
+    pub(crate) fn permanent_error(&self) -> Option<String> {
         self.stall.as_ref().filter(|(error, _)| error.is_permanent()).map(|(error, _)| error.to_string())
     }
 
     /// Records that these offsets were not delivered.
-    pub(in crate::monitor) fn omit(&mut self, reason: OmissionReason, offsets: Range<i64>) {
+    pub(crate) fn omit(&mut self, reason: OmissionReason, offsets: Range<i64>) {
         self.omitted.entry(reason).or_default().add(omitted(self.id.1, &offsets));
     }
 
@@ -280,7 +280,7 @@ impl PartitionScan {
 }
 
 /// A range of offsets that is omitted as a whole.
-pub(in crate::monitor) fn omitted(partition: i32, offsets: &Range<i64>) -> OmittedOffsets {
+pub(crate) fn omitted(partition: i32, offsets: &Range<i64>) -> OmittedOffsets {
     let count = u64::try_from(offsets.end.saturating_sub(offsets.start)).unwrap_or_default();
     OmittedOffsets { partition, start: offsets.start, end: offsets.end, count }
 }

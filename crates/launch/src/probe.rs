@@ -100,7 +100,7 @@ impl Probe {
 }
 
 /// Probes `/ready` of a process that does not have to listen at `address`.
-pub(super) async fn if_listening(address: &str, uptime: Duration) -> Result<(), String> {
+pub(crate) async fn if_listening(address: &str, uptime: Duration) -> Result<(), String> {
     let probe = Probe::Http { url: format!("http://{address}/ready") };
     let Err(reason) = probe.run().await else { return Ok(()) };
     if uptime < LISTEN_TIMEOUT {

@@ -7,8 +7,8 @@ use tokio::process::Child;
 use tokio::sync::broadcast;
 use tokio::task::JoinHandle;
 
-use super::Sink;
-use crate::supervisor::{Event, Stream};
+use super::{Event, Stream};
+use crate::logs::Sink;
 
 /// Longer lines are split, so that output without newlines cannot exhaust memory.
 const MAX_LINE: usize = 64 << 10;

@@ -21,7 +21,7 @@ const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The partitions of one topic, from their start positions on.
 pub(crate) struct TopicReader {
-    pub(in crate::monitor) log: LogScan,
+    pub(crate) log: LogScan,
     request: Request,
     topic_id: Option<[u8; 16]>,
     /// The positions before the last check of the topic id. Earlier records are known to be of that topic.
@@ -67,7 +67,7 @@ impl std::fmt::Debug for TopicReader {
 
 impl TopicReader {
     /// Looks up the start positions. An empty `numbers` selects all partitions.
-    pub(crate) async fn open(
+    pub(crate) async fn look_up(
         context: &ClusterContext,
         (topic, numbers): (&str, &[i32]),
         from: Point,

@@ -37,7 +37,7 @@ impl Epochs {
 
 impl LogScan {
     /// Fails a partition whose log no longer has what was read from it.
-    pub(in crate::monitor) async fn check_epochs(&mut self) {
+    pub(crate) async fn check_epochs(&mut self) {
         for partition in &mut self.partitions {
             let (Some(&(offset, _)), Some(leader)) = (partition.epochs.unchecked.last(), partition.leader) else {
                 continue;

@@ -11,14 +11,14 @@ use launch::state::{Phase, State};
 use launch::supervisor::Action;
 use topology::ir::{Processor, Service};
 
-use super::Savepoint;
-use super::clients::{GroupClient, failed};
 use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::internal::connect::{self, Overrides};
 use crate::internal::local::running;
 use crate::internal::project::Project;
+use crate::savepoint::Savepoint;
+use crate::savepoint::clients::{GroupClient, failed};
 use crate::{interrupt, local};
 
 /// Covers two waits for an idle partition with the default `max_producer_delay`.

@@ -2,9 +2,11 @@
 //!
 //! The old flow cannot run on migrated state, so every other reason to refuse the new flow must be found first.
 
-use codec::internal::migration::remedy;
+use std::collections::BTreeSet;
+
+use codec::internal::migration::{Verb, remedy};
 use provision::Plan;
-use provision::plan::Notice;
+use provision::plan::{Change, Notice};
 use topology::Topology;
 use topology::ir::{Operation, Service};
 
@@ -89,4 +91,21 @@ pub fn require_no_conflict(plan: &Plan, service: &Service) -> Result<(), Failure
 /// The refusal of an edit that no migration covers.
 pub(crate) fn cannot_migrate(processor: &str, stage: &str, reason: &str) -> Failure {
     Failure::findings(format!("cannot migrate stage `{stage}` of `{processor}`: {reason}")).help(remedy(processor))
+}
+
+/// The stages of a processor whose values include an edit only from now on.
+pub fn stages_from_now(plan: &Plan, topology: &Topology, service: &Service) -> BTreeSet<String> {
+    let Some(own) = service.processor().filter(|_| !service.is_aggregate()) else { return BTreeSet::new() };
+    let is_from_now = |line: &String| [Verb::Add, Verb::Continue].iter().any(|verb| line.contains(&verb.to_string()));
+    let edited = plan.notices.iter().filter_map(|notice| {
+        let Notice::StoreChanged { processor, stage, verbs, .. } = notice else { return None };
+        (processor == service.name.as_str() && verbs.iter().any(is_from_now)).then(|| stage.clone())
+    });
+    let added = plan.steps.iter().filter(|step| step.risks.iter().any(is_from_now)).filter_map(|step| {
+        let Change::CreateTopic(new) = &step.change else { return None };
+        let topics = topology.flow_topics(service);
+        let changelog = topics.iter().find(|topic| topic.name.as_str() == new.topic.as_str())?;
+        Some(own.stage(changelog.role.stage()).name.to_string())
+    });
+    edited.chain(added).collect()
 }

@@ -24,8 +24,8 @@ use records::{Place, Record};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-pub(super) use self::lookup::{Selection, look_up};
-pub(super) use self::partition::{PartitionScan, omitted};
+pub(crate) use self::lookup::{Selection, look_up};
+pub(crate) use self::partition::{PartitionScan, omitted};
 pub(crate) use self::reader::{Extent, TopicReader};
 
 /// The size limit of all responses in flight together, and the lowest limit of one.
@@ -37,13 +37,13 @@ const METADATA_INTERVAL: Duration = Duration::from_millis(500);
 const IDLE_PAUSE: Duration = Duration::from_millis(50);
 
 /// Receives the index of a partition and one of its records. The records of a pack come singly, with the same offset.
-pub(super) type Visitor<'a> = dyn FnMut(usize, &Record, Option<TransactionState>) -> ControlFlow<()> + 'a;
+pub(crate) type Visitor<'a> = dyn FnMut(usize, &Record, Option<TransactionState>) -> ControlFlow<()> + 'a;
 
 /// The partitions of a scan, and their requests in flight.
-pub(super) struct LogScan {
+pub(crate) struct LogScan {
     client: LogClient,
     isolation: Isolation,
-    pub(super) partitions: Vec<PartitionScan>,
+    pub(crate) partitions: Vec<PartitionScan>,
     requests: JoinSet<Response>,
     /// The leaders with a request in flight; `None` for a metadata request.
     busy: BTreeSet<Option<i32>>,
@@ -75,7 +75,7 @@ struct Fetch {
 }
 
 impl LogScan {
-    pub(super) fn new(client: LogClient, isolation: Isolation, partitions: Vec<PartitionScan>) -> Self {
+    pub(crate) fn new(client: LogClient, isolation: Isolation, partitions: Vec<PartitionScan>) -> Self {
         let place = Place { topic: String::new(), partition: 0, offset: 0 };
         Self {
             client,
@@ -91,12 +91,12 @@ impl LogScan {
     }
 
     /// Whether any partition has offsets left in its window.
-    pub(super) fn is_reading(&self) -> bool {
+    pub(crate) fn is_reading(&self) -> bool {
         self.partitions.iter().any(PartitionScan::is_reading)
     }
 
     /// Sends the requests that are due, and handles one response if it arrives within `limit`.
-    pub(super) async fn poll(&mut self, limit: Duration, each: &mut Visitor<'_>) {
+    pub(crate) async fn poll(&mut self, limit: Duration, each: &mut Visitor<'_>) {
         self.request_leaders();
         self.request_records();
         let is_waiting = self.partitions.iter().any(PartitionScan::is_backing_off);
@@ -224,7 +224,7 @@ async fn bounds(client: LogClient, leader: i32, id: PartitionId) -> Option<Range
 }
 
 /// What these partitions of one topic have omitted, most serious first.
-pub(super) fn omissions(partitions: &[PartitionScan]) -> Vec<Omission> {
+pub(crate) fn omissions(partitions: &[PartitionScan]) -> Vec<Omission> {
     let mut grouped: BTreeMap<OmissionReason, (Vec<OmittedOffsets>, Option<String>)> = BTreeMap::new();
     for (reason, offsets, cause) in partitions.iter().flat_map(PartitionScan::omissions) {
         let (all, first_cause) = grouped.entry(reason).or_default();

@@ -17,7 +17,6 @@ use serde::Serialize;
 use topology::Topology;
 use topology::ir::Connector;
 
-use super::connect::lookup;
 use crate::text::harmless;
 
 const UNREACHABLE_HELP: &str =
@@ -137,5 +136,5 @@ fn sources<'t>(topology: &'t Topology, name: Option<&str>) -> Vec<&'t Connector>
 async fn catalogs(topology: &Topology, root: &Path, sources: &[&Connector]) -> Catalogs {
     let configs: Vec<_> = sources.iter().map(|connector| topology.connector_config(connector)).collect();
     let named = sources.iter().map(|connector| connector.name.as_str()).zip(&configs).collect();
-    read_catalogs(named, root, &lookup).await
+    read_catalogs(named, root, &|name| std::env::var(name).ok()).await
 }

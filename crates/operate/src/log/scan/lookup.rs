@@ -25,16 +25,16 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(150);
 
 /// The requested range of one partition.
 #[derive(Clone, Debug)]
-pub(in crate::monitor) struct Selection {
-    pub(in crate::monitor) id: PartitionId,
-    pub(in crate::monitor) start: Point,
+pub(crate) struct Selection {
+    pub(crate) id: PartitionId,
+    pub(crate) start: Point,
     /// The exclusive end; `i64::MAX` for the end of the log.
-    pub(in crate::monitor) end: i64,
+    pub(crate) end: i64,
 }
 
 impl Selection {
     /// The start, if it is known without a lookup.
-    pub(in crate::monitor) fn first_offset(&self) -> Option<i64> {
+    pub(crate) fn first_offset(&self) -> Option<i64> {
         if let Point::Offset(offset) = self.start { Some(offset) } else { None }
     }
 }
@@ -50,11 +50,7 @@ struct LogOffsets {
 }
 
 /// Looks up these partitions, in order. One that cannot be looked up is returned as abandoned.
-pub(in crate::monitor) async fn look_up(
-    client: LogClient,
-    isolation: Isolation,
-    selections: Vec<Selection>,
-) -> Vec<PartitionScan> {
+pub(crate) async fn look_up(client: LogClient, isolation: Isolation, selections: Vec<Selection>) -> Vec<PartitionScan> {
     let offline = Err(LogError::Unavailable(NO_LEADER.to_owned()));
     let mut found = vec![offline; selections.len()];
     let deadline = Instant::now() + ELECTION_TIMEOUT;

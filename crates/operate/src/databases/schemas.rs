@@ -13,7 +13,7 @@ use worktree::Files;
 use super::{DatabaseFinding, UNREACHABLE_HELP, catalogs, sources};
 use crate::FORMAT_VERSION;
 use crate::failure::Failure;
-use crate::internal::project::check_paths;
+use crate::files::check_paths;
 use crate::text::harmless;
 
 /// The report of `topology connectors schemas`.
@@ -24,6 +24,7 @@ pub struct SchemaReport {
     pub files: Vec<SchemaFile>,
     /// The number of other files.
     pub unchanged: usize,
+    /// The warnings about columns and schemas.
     pub database_findings: Vec<DatabaseFinding>,
 }
 

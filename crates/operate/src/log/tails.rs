@@ -13,20 +13,20 @@ const RESPONSE_BYTES: i32 = 8 << 20;
 /// Receives a record with the name of its topic.
 type Visitor<'v> = &'v mut (dyn FnMut(&str, &LogRecord<'_>) + Send);
 
-pub(super) struct Tails {
+pub(crate) struct Tails {
     client: LogClient,
     /// The next offset to read.
     positions: BTreeMap<PartitionId, i64>,
 }
 
 impl Tails {
-    pub(super) fn new(connection: &Connection) -> Self {
+    pub(crate) fn new(connection: &Connection) -> Self {
         Self { client: LogClient::new(connection), positions: BTreeMap::new() }
     }
 
     /// Visits the new records among the last `count` of each partition. Returns the topics that have ever had a record
     /// and were read to their end.
-    pub(super) async fn read(&mut self, topics: BTreeSet<String>, count: i64, each: Visitor<'_>) -> BTreeSet<String> {
+    pub(crate) async fn read(&mut self, topics: BTreeSet<String>, count: i64, each: Visitor<'_>) -> BTreeSet<String> {
         if topics.is_empty() {
             return topics;
         }

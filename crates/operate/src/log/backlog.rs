@@ -8,7 +8,7 @@ use records::Record;
 use records::partitions::{Bounds, PartitionId};
 use topology::name::GroupId;
 
-use super::read;
+use crate::log;
 
 /// The time limit of the search for an unread record.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
@@ -36,7 +36,7 @@ pub(crate) async fn unread_where(
         .map_err(|error| error.to_string())
 }
 
-pub(super) async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
+pub(crate) async fn committed(group: &GroupId, connection: &Connection) -> Result<BTreeMap<PartitionId, i64>, String> {
     let statuses = provision::groups(connection, std::slice::from_ref(group)).await;
     let statuses = statuses.map_err(|error| error.to_string())?;
     if let Some(problem) = statuses.iter().find_map(|status| status.problem.clone()) {
@@ -53,7 +53,7 @@ async fn search(
     matches: fn(&Record) -> bool,
 ) -> Result<Option<i64>, records::Error> {
     let mut offsets = 0;
-    let mut reader = read::open(partitions, connection, |partition, Bounds { first, end }| {
+    let mut reader = log::read_from(partitions, connection, |partition, Bounds { first, end }| {
         // A committed offset outside the log has expired, or belongs to a deleted topic of the same name.
         let from = committed.get(partition).copied().filter(|offset| (first..=end).contains(offset)).unwrap_or(first);
         offsets += end - from;

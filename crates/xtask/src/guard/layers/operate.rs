@@ -1,0 +1,25 @@
+//! The layers of `operate`.
+
+use super::{Layered, Restriction};
+
+pub(super) const CRATE: Layered = Layered {
+    source: "crates/operate/src",
+    layers: &[
+        &["FORMAT_VERSION", "event", "failure", "text"],
+        &["aliases", "files", "git", "instance", "interrupt", "schema_diff"],
+        &["context", "databases", "local", "replicas"],
+        &["log", "settings"],
+        &["connectors", "dlq", "flow_records", "program", "topic"],
+        &["monitor", "pause", "savepoint", "testing"],
+        &["aggregates", "offsets"],
+        &["plan", "processor", "replay"],
+        &["migrate"],
+        &["rebuild"],
+        &["internal"],
+    ],
+    restrictions: &[Restriction {
+        code: "Reader::open(",
+        modules: &["log"],
+        problem: "records are read with `log::read`",
+    }],
+};
