@@ -17,6 +17,7 @@ mod clusters;
 mod commands;
 mod conformance;
 mod counts;
+mod delaying_proxy;
 mod delayed_commands;
 mod embedding;
 mod evolution;
@@ -306,6 +307,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         handlers_that_block_every_thread_are_reported,
         a_header_with_a_non_utf8_name_is_handled_and_forwarded,
     }
+    delaying_proxy as "delaying_proxy::" { pipelined_requests_share_a_round_trip_and_sequential_ones_do_not }
     kills as "" {
         kills_lose_and_duplicate_nothing_on_the_embedded_cluster,
         kills_lose_and_duplicate_nothing_on_apache_kafka,

@@ -4,17 +4,25 @@ use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::{self, JoinHandle};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+use topology_tests::network::{Delays, Network};
 use topology_tests::poll;
 
 use crate::admin::Servers;
 
 /// The variable that makes this binary run as a service, and names that service.
 pub(crate) const ROLE: &str = "SERVICE_ROLE";
+
+/// The network between services and their brokers, if `TOPOLOGY_TEST_RTT` sets a round-trip time.
+static NETWORK: LazyLock<Option<Network>> = LazyLock::new(|| {
+    let milliseconds =
+        std::env::var("TOPOLOGY_TEST_RTT").ok()?.parse().expect("TOPOLOGY_TEST_RTT is a number of milliseconds");
+    Some(Network::new(Delays::round_trip_ms(milliseconds)))
+});
 
 /// A service in a child process, which is killed on drop.
 pub(crate) struct Service {
@@ -44,7 +52,8 @@ impl Service {
         for (name, _) in std::env::vars_os().filter(|(name, _)| is_setting(&name.to_string_lossy())) {
             command.env_remove(name);
         }
-        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers()).env("TOPOLOGY_MAX_PRODUCER_DELAY", "5s");
+        let servers = NETWORK.as_ref().map_or_else(|| cluster.servers(), |network| network.kafka(&cluster.servers()));
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", servers).env("TOPOLOGY_MAX_PRODUCER_DELAY", "5s");
         command.envs(environment.iter().chain(cluster.variables()).copied());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the service starts");

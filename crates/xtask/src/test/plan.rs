@@ -29,6 +29,9 @@ const SOAK: [(&str, &str); 7] = [
     ("TOPOLOGY_REGISTRY_KILLS", "200"),
 ];
 
+/// The environment variables of [`Variant::Remote`]. Each kill takes longer there.
+const REMOTE: [(&str, &str); 2] = [("TOPOLOGY_TEST_RTT", "40"), ("TOPOLOGY_TEST_KILLS", "30")];
+
 /// The simulation seeds outside the soak tier.
 const FEW_SEEDS: [(&str, &str); 1] = [("TOPOLOGY_SIMULATION", "0..2")];
 
@@ -41,16 +44,19 @@ enum Variant {
     PortableHost,
     /// The test runs again in the soak tier, with more random seeds or process kills.
     Scaled,
+    /// The test runs again in the soak tier, with its services behind a delaying proxy.
+    Remote,
 }
 
 impl Variant {
-    fn of(test: &Test<'_>, tier: Tier) -> Option<Self> {
-        match tier {
+    fn of(test: &Test<'_>, tier: Tier) -> impl Iterator<Item = Self> {
+        let local = match tier {
             _ if test.tier == tier => Some(Self::Own),
             Tier::Interop if test.has("portable-host") => Some(Self::PortableHost),
             Tier::Soak if test.has("scales") => Some(Self::Scaled),
             _ => None,
-        }
+        };
+        local.into_iter().chain((tier == Tier::Soak && test.has("remote")).then_some(Self::Remote))
     }
 
     fn suffix(self) -> &'static str {
@@ -58,6 +64,7 @@ impl Variant {
             Self::Own => "",
             Self::PortableHost => " (portable host)",
             Self::Scaled => " (scaled)",
+            Self::Remote => " (remote)",
         }
     }
 }
@@ -66,9 +73,10 @@ impl Variant {
 pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
     let mut groups: BTreeMap<(Variant, &str, &str), Vec<&Test<'_>>> = BTreeMap::new();
     for test in tests {
-        let Some(variant) = Variant::of(test, tier) else { continue };
         let group = test.values("serial").next().unwrap_or(test.name);
-        groups.entry((variant, &test.suite.name, group)).or_default().push(test);
+        for variant in Variant::of(test, tier) {
+            groups.entry((variant, &test.suite.name, group)).or_default().push(test);
+        }
     }
     let environment = environment(tier)?;
     let mut clusters: BTreeMap<&str, Arc<SharedKafka>> = BTreeMap::new();
@@ -76,6 +84,9 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
     for ((variant, _, group), tests) in groups {
         let mut job = job(group, &tests, tier, variant);
         job.command.envs(environment.iter().cloned());
+        if variant == Variant::Remote {
+            job.command.envs(with_overrides(&REMOTE));
+        }
         if tier != Tier::Soak && !tests.iter().any(|test| test.has("all-seeds")) {
             job.command.envs(with_overrides(&FEW_SEEDS));
         }

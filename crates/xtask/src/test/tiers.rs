@@ -161,7 +161,9 @@ fn is_option(word: &str, locks: &[&str]) -> bool {
         Some(("lock", name)) => locks.contains(&name),
         Some(("kafka", size)) => ["single", "cluster"].contains(&size),
         Some(_) => false,
-        None => ["scales", "all-seeds", "portable-host", "records"].contains(&word) || Tier::parse(word).is_some(),
+        None => {
+            ["scales", "remote", "all-seeds", "portable-host", "records"].contains(&word) || Tier::parse(word).is_some()
+        }
     }
 }
 
