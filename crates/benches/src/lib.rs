@@ -1,7 +1,7 @@
 //! Code that the benchmark drivers share.
 //!
 //! * [`options`]: the jobs and options on the command line.
-//! * [`cli`]: locates the `topology` binary.
+//! * [`cli`]: locates and measures the `topology` binary.
 //! * [`cluster`]: clusters of three brokers. [`node`]: a single Apache Kafka broker.
 //! * [`remote`]: makes a cluster look remote.
 //! * [`generated`]: builds the services of a generated project.

@@ -1,11 +1,16 @@
-//! Measures the wall time, CPU time and memory of a running process, by reading `/proc`.
+//! Measures the wall time, CPU time and memory of a process, by reading `/proc`.
 
-use std::fs;
 use std::io::{self, Write as _};
-use std::time::Instant;
+use std::process::{Command, Stdio};
+use std::thread;
+use std::time::{Duration, Instant};
+use std::{fmt, fs};
 
 /// The unit of the CPU times in `/proc`.
 const TICKS_PER_SECOND: f64 = 100.0;
+
+/// How often [`run`] samples the peak memory, which `/proc` no longer reports once the process has exited.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The resource usage of a process over an interval.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +74,12 @@ impl Meter {
     }
 }
 
+impl fmt::Display for Cost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.3} s wall, {:.2} s CPU, {:.0} MB peak", self.seconds, self.cpu_seconds, self.peak_megabytes)
+    }
+}
+
 impl Cost {
     /// Parses the line that [`Meter::report`] prints.
     pub fn parse(line: &str) -> Option<Self> {
@@ -76,6 +87,39 @@ impl Cost {
         let [seconds, cpu_seconds, peak_megabytes] = figures[..] else { return None };
         Some(Self { seconds, cpu_seconds, peak_megabytes })
     }
+}
+
+/// Runs a command to its end. The CPU time includes that of its child processes.
+///
+/// # Panics
+///
+/// If the command fails. The message includes its stderr.
+pub fn run(command: &mut Command) -> Cost {
+    let cpu_at_start = children_cpu_seconds();
+    let started = Instant::now();
+    let child =
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the program starts");
+    let pid = child.id();
+    let sampler = thread::spawn(move || {
+        let mut peak = 0.0;
+        while let Some(megabytes) = try_peak_megabytes(pid) {
+            peak = megabytes;
+            thread::sleep(SAMPLE_INTERVAL);
+        }
+        peak
+    });
+    let output = child.wait_with_output().expect("the program exits");
+    let seconds = started.elapsed().as_secs_f64();
+    assert!(output.status.success(), "{command:?}: {}: {}", output.status, String::from_utf8_lossy(&output.stderr));
+    let peak_megabytes = sampler.join().expect("the sampler does not panic");
+    Cost { seconds, cpu_seconds: children_cpu_seconds() - cpu_at_start, peak_megabytes }
+}
+
+/// The median run of several, by wall time.
+pub fn median(runs: usize, run: impl FnMut(usize) -> Cost) -> Cost {
+    let mut costs: Vec<Cost> = (0..runs).map(run).collect();
+    costs.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
+    costs[runs / 2]
 }
 
 /// The CPU time that a process has used, in seconds.
@@ -101,9 +145,22 @@ pub fn thread_cpu_seconds(pid: u32, prefixes: &[&str]) -> f64 {
 }
 
 fn cpu_seconds_in(stat: &str) -> f64 {
-    // User and system time are fields 14 and 15. Count from the end of field 2, the name, which may contain spaces.
+    user_and_system_seconds(stat, 14)
+}
+
+/// The CPU time of the child processes that this process has waited for.
+fn children_cpu_seconds() -> f64 {
+    user_and_system_seconds(&fs::read_to_string("/proc/self/stat").expect("/proc is mounted"), 16)
+}
+
+/// The sum of a field of `/proc/PID/stat` and the next one.
+fn user_and_system_seconds(stat: &str, field: usize) -> f64 {
+    // Count from the end of field 2, the name, which may contain spaces.
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-    fields[11..13].iter().map(|ticks| ticks.parse::<f64>().expect("ticks are a number") / TICKS_PER_SECOND).sum()
+    fields[field - 3..][..2]
+        .iter()
+        .map(|ticks| ticks.parse::<f64>().expect("ticks are a number") / TICKS_PER_SECOND)
+        .sum()
 }
 
 /// The current resident memory of a process.

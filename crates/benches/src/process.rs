@@ -6,6 +6,16 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+/// Runs a command that prepares a benchmark.
+///
+/// # Panics
+///
+/// If the command fails. The message includes its stderr.
+pub fn run(command: &mut Command) {
+    let output = command.output().unwrap_or_else(|error| panic!("cannot start {command:?}: {error}"));
+    assert!(output.status.success(), "{command:?}: {}: {}", output.status, String::from_utf8_lossy(&output.stderr));
+}
+
 /// A child process that is killed when dropped.
 #[derive(Debug)]
 pub struct Process {

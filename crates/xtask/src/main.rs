@@ -79,7 +79,6 @@ fn run_task(args: &[&str]) -> Result<(), String> {
         ["package", "--profile", profile] => package::run(profile),
         ["screenshots"] => screenshots::run(None),
         ["screenshots", url] => screenshots::run(Some(url)),
-        ["measure", args @ ..] => bench::measured_child(args),
         _ => Err(USAGE.to_owned()),
     }
 }

@@ -3,10 +3,11 @@
 use std::fmt::Write as _;
 use std::fs;
 
+use topology_bench::cli;
 use topology_bench::cluster::ClusterUnderTest;
+use topology_bench::meter::median;
 use topology_tests::connect::Connect;
 
-use crate::process::{median, topology};
 use crate::{READ_ONLY_RUNS, print};
 
 const CONNECTORS: usize = 500;
@@ -28,11 +29,11 @@ pub(crate) fn measure(cluster: &ClusterUnderTest) {
             .expect("writing to a string cannot fail");
     }
     fs::write(folder.path().join("topology.yaml"), manifest).expect("the directory is writable");
-    print("apply to an empty worker, until all tasks run", topology(folder.path(), &["apply", "--yes", "--quiet"]));
+    print("apply to an empty worker, until all tasks run", cli::measure(folder.path(), &["apply", "--yes", "--quiet"]));
     let starts = || connect.log().matches("Creating connector tail-").count();
     let before = starts();
-    let plan = median(READ_ONLY_RUNS, |_| topology(folder.path(), &["plan", "--detailed-exitcode"]));
+    let plan = median(READ_ONLY_RUNS, |_| cli::measure(folder.path(), &["plan", "--detailed-exitcode"]));
     print("plan, nothing to change", plan);
-    print("apply, nothing to change", topology(folder.path(), &["apply", "--yes", "--quiet"]));
+    print("apply, nothing to change", cli::measure(folder.path(), &["apply", "--yes", "--quiet"]));
     println!("  connectors restarted: {}", starts() - before);
 }

@@ -6,16 +6,18 @@
 
 mod connectors;
 mod one_by_one;
-mod process;
 mod round_trips;
 mod system;
 
 use topology_bench::cluster::ClusterUnderTest;
-use topology_bench::{options, remote};
+use topology_bench::meter::{Cost, median};
+use topology_bench::{cli, options, remote};
 use topology_tests::registry::Registry;
 
-use process::{Cost, median, topology};
 use system::{LARGE, System};
+
+/// The job of `bench lint plan`: the large system on brokers that store it in memory, without `import`.
+const PLAN: &str = "plan";
 
 const SMALL: System = System { topics: 1_000, acls: 5_000, subjects: 0 };
 
@@ -27,6 +29,10 @@ fn main() {
     let start = if options::has("kafka") { ClusterUnderTest::kafka } else { ClusterUnderTest::embedded };
     if remote::is_enabled() {
         round_trips::measure(&start().0);
+        return;
+    }
+    if options::has(PLAN) {
+        measure_large_system(&ClusterUnderTest::served_by(cli::command().args(["cluster", "serve", "--ephemeral"])).0);
         return;
     }
     if options::has("resources") || !options::has("connectors") {
@@ -45,13 +51,16 @@ fn measure_large_system(cluster: &ClusterUnderTest) {
     let registry = Registry::start(&cluster.servers);
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
     LARGE.write(folder.path(), &cluster.servers, Some(&registry.url));
-    print("apply to an empty cluster", topology(folder.path(), &["apply", "--yes", "--quiet"]));
+    print("apply to an empty cluster", cli::measure(folder.path(), &["apply", "--yes", "--quiet"]));
     // With `--detailed-exitcode`, the run fails if the plan is not empty.
-    let plan = median(READ_ONLY_RUNS, |_| topology(folder.path(), &["plan", "--detailed-exitcode"]));
+    let plan = median(READ_ONLY_RUNS, |_| cli::measure(folder.path(), &["plan", "--detailed-exitcode"]));
     print("plan, nothing to change", plan);
+    if options::has(PLAN) {
+        return;
+    }
     let connection_args = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
     let import = median(READ_ONLY_RUNS, |number| {
-        topology(folder.path(), &[&["import", &format!("imported-{number}")], &connection_args[..]].concat())
+        cli::measure(folder.path(), &[&["import", &format!("imported-{number}")], &connection_args[..]].concat())
     });
     print("import, with an empty plan afterwards", import);
 }
@@ -66,7 +75,7 @@ fn compare_apply(start: impl Fn() -> ClusterUnderTest) {
     };
     let ours = median(APPLY_RUNS, |_| {
         let _cluster = new();
-        topology(folder.path(), &["apply", "--yes", "--quiet"])
+        cli::measure(folder.path(), &["apply", "--yes", "--quiet"])
     });
     let mut theirs: Vec<f64> = (0..APPLY_RUNS)
         .map(|_| {
@@ -81,6 +90,6 @@ fn compare_apply(start: impl Fn() -> ClusterUnderTest) {
     println!("  one request per resource, ten in flight: {theirs:.2} s, {:.1} times as long", theirs / ours.seconds);
 }
 
-fn print(what: &str, Cost { seconds, megabytes }: Cost) {
-    println!("  {what}: {seconds:.2} s, {megabytes:.0} MB peak");
+fn print(what: &str, cost: Cost) {
+    println!("  {what}: {cost}");
 }

@@ -6,10 +6,8 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 use topology_bench::cluster::ClusterUnderTest;
-use topology_bench::{options, remote};
+use topology_bench::{cli, options, remote};
 use topology_tests::registry::Registry;
-
-use crate::process::topology;
 
 const APPLY: &[&str] = &["apply", "--yes", "--quiet"];
 const SCHEMA_VERSIONS: usize = 3;
@@ -46,23 +44,26 @@ pub(crate) fn measure(cluster: &ClusterUnderTest) {
 
     large.retention_days += 1;
     other.retention_days += 1;
-    topology(large.write(&proxied), &["plan", "--output", "later.json"]);
-    topology(other.write(&direct), APPLY);
+    cli::measure(large.write(&proxied), &["plan", "--output", "later.json"]);
+    cli::measure(other.write(&direct), APPLY);
     report("apply of a saved plan, after another team's run", large.folder.path(), &["apply", "later.json"]);
 
     large.retention_days += 1;
     other.retention_days += 1;
-    topology(other.write(&direct), APPLY);
+    cli::measure(other.write(&direct), APPLY);
     report("apply of one change, after another team's run", large.write(&proxied), APPLY);
 }
 
 #[expect(clippy::cast_precision_loss, reason = "the byte counts are far below 2^52")]
 fn report(what: &str, folder: &Path, args: &[&str]) {
     remote::take_traffic();
-    let cost = topology(folder, args);
+    let cost = cli::measure(folder, args);
     let traffic = remote::take_traffic();
     let received = traffic.received_bytes as f64 / 1e6;
-    println!("{what:<50} {:>11} {received:>12.2} {:>8.2} {:>8.0}", traffic.round_trips, cost.seconds, cost.megabytes);
+    println!(
+        "{what:<50} {:>11} {received:>12.2} {:>8.2} {:>8.0}",
+        traffic.round_trips, cost.seconds, cost.peak_megabytes
+    );
     if options::has("--traffic") {
         println!("    {traffic}");
     }
@@ -81,7 +82,7 @@ impl Team {
                 let schema = json!({ "type": "record", "name": format!("Event{number}"), "namespace": team.name(), "fields": fields });
                 team.write_file(&format!("s{number}.avsc"), &schema);
             }
-            topology(team.write(endpoints), APPLY);
+            cli::measure(team.write(endpoints), APPLY);
         }
         team
     }

@@ -1,6 +1,4 @@
 //! Generates the manifest of a large system: topics, schemas, and services whose access needs a given number of ACLs.
-//!
-//! xtask includes this file too, for its `plan` benchmark, so it may use only `std` and `serde_json`.
 
 use std::fmt::Write as _;
 use std::fs;

@@ -94,9 +94,9 @@ pub(super) struct Selection<'a> {
 }
 
 impl Selection<'_> {
-    /// Whether `job` is selected. Valid only for benchmarks without options, because an option would count as a job.
-    pub(super) fn includes(&self, job: &str) -> bool {
-        self.jobs.is_empty() || self.jobs.contains(&job)
+    /// The named jobs, or else all. Valid only for benchmarks without options, because an option would count as a job.
+    pub(super) fn jobs_or_all(&self) -> &[&str] {
+        if self.jobs.is_empty() { jobs_of(self.name) } else { self.jobs.as_slice() }
     }
 }
 

@@ -8,47 +8,48 @@ use std::process::Command;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use topology_bench::cli;
+use topology_bench::process::{self, Process};
 
-use crate::shell;
+use crate::up::STOP_TIMEOUT;
 
 const TIMEOUT: Duration = Duration::from_mins(15);
 
-pub(super) fn run(topology: &Path, language: &str) -> Result<(), String> {
+pub(super) fn run(language: &str) {
     // Inside this repository, its Cargo configuration would apply.
-    let home = std::env::temp_dir().join(format!("topology-bench-{}", std::process::id()));
-    shell::recreate(&home)?;
-    let result = Bench { topology, language, home: &home }.run();
-    result.and(std::fs::remove_dir_all(&home).map_err(|error| format!("{}: {error}", home.display())))
+    let home = tempfile::tempdir().expect("a temporary directory can be created");
+    Bench { language, home: home.path() }.run();
 }
 
 struct Bench<'a> {
-    topology: &'a Path,
     language: &'a str,
     home: &'a Path,
 }
 
 impl Bench<'_> {
-    fn run(&self) -> Result<(), String> {
-        self.create("downloads")?;
+    fn run(&self) {
+        self.create("downloads");
         if self.language == "rust" {
-            shell::output(self.command("downloads").arg("generate"))?;
-            shell::output(shell::cargo().arg("fetch").current_dir(self.home.join("downloads")))?;
+            process::run(self.command("downloads").arg("generate"));
+            process::run(
+                Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+                    .arg("fetch")
+                    .current_dir(self.home.join("downloads")),
+            );
         } else {
-            shell::output(self.command("downloads").arg("build"))?;
+            process::run(self.command("downloads").arg("build"));
         }
         println!("\n`new --language {}` to the first event:", self.language);
-        ["first", "second"].into_iter().try_for_each(|project| self.measure(project))
+        self.measure("first");
+        self.measure("second");
     }
 
-    fn measure(&self, project: &str) -> Result<(), String> {
-        let failed = |error: io::Error| format!("`topology up` in the {project} project: {error}");
+    fn measure(&self, project: &str) {
         let started = Instant::now();
-        self.create(project)?;
-        let (reader, stdout) = io::pipe().map_err(failed)?;
-        let stderr = stdout.try_clone().map_err(failed)?;
-        let mut up = self.command(project).arg("up").stdout(stdout).stderr(stderr).spawn().map_err(failed)?;
+        self.create(project);
+        let (reader, stdout) = io::pipe().expect("a pipe can be created");
+        let stderr = stdout.try_clone().expect("a pipe can be cloned");
+        let up = Process::spawn(self.command(project).arg("up").stdout(stdout).stderr(stderr)).with_grace(STOP_TIMEOUT);
         let (sender, receiver) = mpsc::channel();
         std::thread::spawn(move || {
             BufReader::new(reader).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
@@ -61,19 +62,17 @@ impl Bench<'_> {
                 Err(_) => break None,
             }
         };
-        kill(Pid::from_raw(up.id().cast_signed()), Signal::SIGINT).map_err(|error| error.to_string())?;
-        up.wait().map_err(failed)?;
-        let elapsed = elapsed.ok_or_else(|| format!("`billing` has logged no event:\n{}", lines.join("\n")))?;
+        drop(up);
+        let elapsed = elapsed.unwrap_or_else(|| panic!("`billing` has logged no event:\n{}", lines.join("\n")));
         println!("  {project} project: {:.1} s, after {} lines of `up`", elapsed.as_secs_f64(), lines.len());
-        Ok(())
     }
 
-    fn create(&self, project: &str) -> Result<(), String> {
-        shell::output(self.command(".").args(["new", project, "--language", self.language])).map(drop)
+    fn create(&self, project: &str) {
+        process::run(self.command(".").args(["new", project, "--language", self.language]));
     }
 
     fn command(&self, folder: &str) -> Command {
-        let mut command = Command::new(self.topology);
+        let mut command = cli::command();
         command.current_dir(self.home.join(folder)).env("XDG_CACHE_HOME", self.home.join("cache"));
         command.env("NO_COLOR", "1").env("TOPOLOGY_ANY_PORT", "1");
         for inherited in ["CARGO_TARGET_DIR", "CARGO_BUILD_BUILD_DIR", "MAKEFILES", "TOPOLOGY_VENV"] {

@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{keystroke, measure};
-use crate::shell;
+use topology_bench::{cli, meter};
+use topology_tests::binary::target;
+
+use crate::{keystroke, write};
 
 const TOPICS_PER_TEAM: usize = 50;
 const TOPICS_PER_SERVICE_PAIR: usize = 20;
@@ -29,42 +31,34 @@ schemas:
 "#;
 
 /// Measures `lint` as a whole process.
-pub(super) fn run(topology: &Path) -> Result<(), String> {
+pub(super) fn run() {
     println!("\nlint of a manifest with three environments, whole process, median of 7:");
     for topics in [10_000, 100_000] {
-        let manifest = project(topics)?;
-        let cost = measure::median(7, topology, &["lint", "--manifest", &manifest.to_string_lossy(), "--quiet"])?;
-        println!(
-            "  {topics} topics, {} services, {} files: {:.3} s wall, {:.3} s CPU, {:.0} MB",
-            topics / 10,
-            topics / TOPICS_PER_TEAM,
-            cost.wall_seconds,
-            cost.cpu_seconds,
-            cost.peak_megabytes
-        );
+        let directory = project(topics);
+        let cost = meter::median(7, |_| cli::measure(&directory, &["lint", "--quiet"]));
+        println!("  {topics} topics, {} services, {} files: {cost}", topics / 10, topics / TOPICS_PER_TEAM);
     }
-    Ok(())
 }
 
-pub(super) fn run_lsp(topology: &Path) -> Result<(), String> {
+pub(super) fn run_lsp() {
     println!("\nkeystroke to diagnostics, median:");
     for topics in [1_000, 10_000] {
-        let manifest = project(topics)?;
-        let took = keystroke::run(topology, &manifest, &manifest.with_file_name("teams/team-0.yaml"))?;
+        let directory = project(topics);
+        let took = keystroke::run(&directory.join("topology.yaml"), &directory.join("teams/team-0.yaml"))
+            .expect("the language server reports diagnostics");
         println!("  {topics} topics: {:.1} ms", took.as_secs_f64() * 1e3);
     }
-    Ok(())
 }
 
-/// Writes a project with this many topics, and returns the path of its manifest.
-fn project(topics: usize) -> Result<PathBuf, String> {
-    let directory = shell::target().join(format!("bench-lint-{topics}"));
-    shell::write(&directory.join("order.avsc"), include_str!("../../../../examples/shop/schemas/order.avsc"))?;
+/// Writes a project with this many topics, and returns its directory.
+fn project(topics: usize) -> PathBuf {
+    let directory = Path::new(&target()).join(format!("bench-lint-{topics}"));
+    write(&directory.join("order.avsc"), include_str!("../../../../examples/shop/schemas/order.avsc"));
     for team in 0..topics / TOPICS_PER_TEAM {
-        shell::write(&directory.join(format!("teams/team-{team}.yaml")), &team_file(team))?;
+        write(&directory.join(format!("teams/team-{team}.yaml")), &team_file(team));
     }
-    let manifest = directory.join("topology.yaml");
-    shell::write(&manifest, ROOT).map(|()| manifest)
+    write(&directory.join("topology.yaml"), ROOT);
+    directory
 }
 
 /// The topics of one team, a fifth of them with production overrides, and its share of the services.

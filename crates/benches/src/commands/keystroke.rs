@@ -2,32 +2,24 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use topology_bench::cli;
+use topology_bench::process::Process;
 
 const KEYSTROKES: usize = 21;
 const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The median time from a `didChange` of `edited`, a YAML file of the project, to its `publishDiagnostics`.
-pub(super) fn run(topology: &Path, manifest: &Path, edited: &Path) -> Result<Duration, String> {
-    let measured = || {
-        let mut command = Command::new(topology);
-        command.arg("lsp").arg("--manifest").arg(manifest.canonicalize()?);
-        let edited = edited.canonicalize()?;
-        let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let median = measure(&mut server, &edited);
-        server.kill()?;
-        server.wait()?;
-        median
-    };
-    measured().map_err(|error| format!("the language server could not be measured: {error}"))
-}
-
-fn measure(server: &mut Child, edited: &Path) -> io::Result<Duration> {
+pub(super) fn run(manifest: &Path, edited: &Path) -> io::Result<Duration> {
+    let edited = edited.canonicalize()?;
+    let mut command = cli::command();
+    command.arg("lsp").arg("--manifest").arg(manifest.canonicalize()?);
+    let mut server = Process::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
     let (Some(mut input), Some(output)) = (server.stdin.take(), server.stdout.take()) else {
         return Err(io::Error::other("its stdin or stdout is not piped"));
     };
@@ -37,7 +29,7 @@ fn measure(server: &mut Child, edited: &Path) -> io::Result<Duration> {
         while receive(&mut output).is_some_and(|message| sender.send(message).is_ok()) {}
     });
     let uri = format!("file://{}", edited.to_string_lossy().replace('%', "%25"));
-    let text = std::fs::read_to_string(edited)?;
+    let text = std::fs::read_to_string(&edited)?;
     input.write_all(&frame(json!({ "id": 1, "method": "initialize", "params": { "capabilities": {} } })))?;
     // Open the file with an error in it, to prove that it is checked: a file outside the project gets no diagnostics.
     let document = json!({ "uri": uri, "version": 0, "text": format!("{text}\nunknown: 1\n") });

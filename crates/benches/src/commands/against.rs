@@ -5,41 +5,33 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::measure;
-use crate::shell;
+use topology_bench::{cli, meter, process};
+use topology_tests::binary::target;
+
+use crate::write;
 
 const SUBJECTS: usize = 5_000;
 const CHANGED: usize = 10;
 
-pub(super) fn run(topology: &Path) -> Result<(), String> {
-    let directory = shell::target().join("bench-against");
-    let unwritable = |error: std::io::Error| format!("{}: {error}", directory.display());
-    if directory.exists() {
-        fs::remove_dir_all(&directory).map_err(unwritable)?;
-    }
-    fs::create_dir_all(directory.join("schemas")).map_err(unwritable)?;
-    let manifest = directory.join("topology.yaml");
-    fs::write(&manifest, manifest_text()).map_err(unwritable)?;
+pub(super) fn run() {
+    let directory = Path::new(&target()).join("bench-against");
+    drop(fs::remove_dir_all(&directory));
+    write(&directory.join("topology.yaml"), &manifest_text());
     for subject in 0..SUBJECTS {
-        fs::write(file(&directory, subject), schema(subject, "")).map_err(unwritable)?;
+        write(&file(&directory, subject), &schema(subject, ""));
     }
     for args in [&["init", "-q"][..], &["add", "."], &["commit", "-q", "-m", "before"]] {
         let identity = ["-c", "user.name=bench", "-c", "user.email=bench@localhost", "-c", "commit.gpgsign=false"];
-        shell::output(Command::new("git").current_dir(&directory).args(identity).args(args))?;
+        process::run(Command::new("git").current_dir(&directory).args(identity).args(args));
     }
     for subject in (0..SUBJECTS).step_by(SUBJECTS / CHANGED) {
         let added = r#",{"name":"note","type":["null","string"],"default":null}"#;
-        fs::write(file(&directory, subject), schema(subject, added)).map_err(unwritable)?;
+        write(&file(&directory, subject), &schema(subject, added));
     }
-    let manifest = manifest.to_string_lossy().into_owned();
-    let baseline = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet"])?;
-    let cost = measure::median(5, topology, &["lint", "--manifest", &manifest, "--quiet", "--against", "HEAD"])?;
+    let baseline = meter::median(5, |_| cli::measure(&directory, &["lint", "--quiet"]));
+    let cost = meter::median(5, |_| cli::measure(&directory, &["lint", "--quiet", "--against", "HEAD"]));
     println!("\nlint --against HEAD, {SUBJECTS} subjects of which {CHANGED} have changed, median of 5:");
-    println!(
-        "  {:.3} s wall, {:.3} s CPU, {:.0} MB peak; without --against {:.3} s wall",
-        cost.wall_seconds, cost.cpu_seconds, cost.peak_megabytes, baseline.wall_seconds
-    );
-    Ok(())
+    println!("  {cost}; without --against {:.3} s wall", baseline.seconds);
 }
 
 fn file(directory: &Path, subject: usize) -> std::path::PathBuf {
