@@ -124,8 +124,8 @@ where
     pub fn new(fingerprint: u32, within: JoinWindow, join: Join) -> Self {
         Self {
             within,
-            left: Side::new(0, join != Join::Inner),
-            right: Side::new(RIGHT, join == Join::Outer),
+            left: Side::new(0, within.after.saturating_add(within.grace), join != Join::Inner),
+            right: Side::new(RIGHT, within.before.saturating_add(within.grace), join == Join::Outer),
             clock: Clock::default(),
             changelog: ChangelogWriter::new(fingerprint),
             was_late: false,
@@ -238,7 +238,7 @@ impl<K, L, R> fmt::Debug for StreamJoin<K, L, R> {
 mod tests {
     use super::*;
     use crate::schema::format::Utf8;
-    use crate::streams::state::disk::tests::{commit, restore};
+    use crate::streams::state::disk::tests::{commit, restore, rng};
     use crate::streams::state::store::Store;
 
     type Letters = StreamJoin<Utf8, String, String>;
@@ -332,6 +332,39 @@ mod tests {
         pairs.keep();
         commit(&mut pairs, &mut log);
         assert_eq!((log.len(), pairs.len()), (1, 1));
+    }
+
+    #[test]
+    fn a_one_sided_window_equals_a_nested_loop_across_rollbacks_and_restores() {
+        let new = || Letters::new(1, JoinWindow { before: 0, after: 4, grace: 0 }, Join::Inner);
+        let mut pairs = new();
+        let mut log = Vec::new();
+        let mut rng = rng(1);
+        let mut seen: Vec<(bool, String, i64, i32)> = Vec::new();
+        let mut time = 1;
+        for value in 0..1000 {
+            time += i64::from(rng(4) == 0);
+            let is_left = rng(4) == 0;
+            let key = rng(3).to_string();
+            let earliest = if is_left { time } else { time - 4 };
+            let partners = seen.iter().filter(|(side, of, at, _)| *side != is_left && *of == key && *at >= earliest);
+            let expected: Vec<String> = partners.map(|(.., value)| value.to_string()).collect();
+            let join = if is_left { Letters::join_left } else { Letters::join_right };
+            let partners = join(&mut pairs, &key, time, &value.to_string());
+            let rows = partners.into_iter().filter_map(|partner| partner.row).map(Arc::unwrap_or_clone);
+            assert_eq!(rows.collect::<Vec<_>>(), expected);
+            if rng(6) == 0 {
+                pairs.undo();
+            } else {
+                pairs.keep();
+                seen.push((is_left, key, time, value));
+            }
+            if rng(20) == 0 {
+                commit(&mut pairs, &mut log);
+                pairs = new();
+                restore(&mut pairs, &log);
+            }
+        }
     }
 
     #[test]

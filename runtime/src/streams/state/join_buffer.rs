@@ -2,11 +2,13 @@
 //!
 //! A row is encoded once, when it arrives. The rows of a key are packed into a few [`page`]s, in memory and on disk alike,
 //! so a row needs no allocation, no index item and no record on disk of its own. [`rows`] finds the pages, and [`backing`]
-//! stores them. This module adds rollback, and tracks what the changelog lacks. It does not know the type of the rows.
+//! stores them. Rows that are about to expire are only [`staged`]. This module adds rollback, and tracks what the changelog lacks.
+//! It does not know the type of the rows.
 
 mod backing;
 mod page;
 mod rows;
+mod staged;
 
 use std::ops::RangeInclusive;
 
@@ -16,9 +18,12 @@ use super::store::{IncompatibleState, StateFingerprint, UNLIMITED};
 use page::{EVERYWHERE, Status};
 pub(crate) use page::{Position, Row};
 use rows::SortedRows;
+use staged::StagedRows;
 
 pub(crate) struct JoinBuffer {
     rows: SortedRows,
+    /// Matched rows that have arrived after all those in `rows`.
+    staged: StagedRows,
     /// The disk section of a buffer on disk.
     disk: Option<Disk>,
     /// The sequence number of the first row of a key and time.
@@ -44,7 +49,8 @@ pub(crate) type RowSink<'a> = &'a mut dyn FnMut(&[u8], Position, Option<Row<&[u8
 impl JoinBuffer {
     pub(crate) fn new(first_number: u32) -> Self {
         let (rows, removed, undo_log) = (SortedRows::default(), Vec::new(), Vec::new());
-        Self { rows, disk: None, first_number, limit: UNLIMITED, removed, removed_before: 0, undo_log }
+        let staged = StagedRows::default();
+        Self { rows, staged, disk: None, first_number, limit: UNLIMITED, removed, removed_before: 0, undo_log }
     }
 
     /// Backs an empty buffer with a disk section, and adopts the rows there. Returns the stream time of their checkpoint.
@@ -60,12 +66,12 @@ impl JoinBuffer {
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.rows.len()
+        self.rows.len() + self.staged.rows().len()
     }
 
     /// The time of the earliest row.
     pub(crate) fn first_time(&self) -> Option<i64> {
-        self.rows.first_time()
+        self.staged.rows().iter().map(|row| row.time).chain(self.rows.first_time()).min()
     }
 
     /// A lower bound for the time of the earliest unmatched row, tightened by a bounded search.
@@ -75,19 +81,40 @@ impl JoinBuffer {
 
     /// A copy of the earliest row's value.
     pub(crate) fn first_value(&mut self) -> Option<Vec<u8>> {
+        self.unstage();
         let (_, key) = self.rows.first_key()?;
         self.rows.scan(&key, EVERYWHERE, |_, row| Some(row.value.to_vec()))
     }
 
     /// Adds a row after those with the same key and time.
     pub(crate) fn push(&mut self, key: &[u8], time: i64, is_matched: bool, value: &[u8]) {
-        let position = (time, self.rows.last_number(key, time).map_or(self.first_number, |last| last + 1));
+        self.unstage();
+        let position = self.rows.append(key, (time, self.first_number), Row { is_matched, status: Status::New, value });
         self.undo_log.push((key.into(), position, None));
-        self.rows.set(key, position, Some(Row { is_matched, status: Status::New, value }));
+    }
+
+    /// As [`push`](Self::push), for a matched row that will probably expire within a few records.
+    pub(crate) fn push_short_lived(&mut self, key: &[u8], time: i64, value: &[u8]) {
+        if !self.staged.push(key, time, value) {
+            self.push(key, time, true, value);
+        }
+    }
+
+    /// Moves the staged rows to their pages.
+    #[inline]
+    fn unstage(&mut self) {
+        self.staged.drain(|staged, is_in_flight| {
+            let row = Row { is_matched: true, status: Status::New, value: &*staged.value };
+            let position = self.rows.append(&staged.key, (staged.time, self.first_number), row);
+            self.undo_log.extend(is_in_flight.then(|| (staged.key.clone(), position, None)));
+        });
     }
 
     /// Visits the values of a key in a range of times, in order, and marks them as matched.
     pub(crate) fn match_all(&mut self, key: &[u8], times: RangeInclusive<i64>, visit: &mut dyn FnMut(Position, &[u8])) {
+        if self.staged.rows().iter().any(|row| times.contains(&row.time) && *row.key == *key) {
+            self.unstage();
+        }
         let mut unmatched = Vec::new();
         self.rows.scan(key, (*times.start(), 0)..=(*times.end(), u32::MAX), |position, row| {
             visit(position, row.value);
@@ -103,6 +130,7 @@ impl JoinBuffer {
 
     /// Removes the earliest row if it is before `horizon`, and returns it with its key and time.
     pub(crate) fn next_due(&mut self, horizon: i64) -> Option<DueRow<'_>> {
+        self.unstage();
         let (key, position, row) = self.earliest(horizon, |row| row.to_owned())?;
         self.limit -= 1;
         if self.rows.set(&key, position, None) != Some(Status::New) {
@@ -118,6 +146,7 @@ impl JoinBuffer {
             let note = |position, status| self.removed.extend((status != Status::New).then(|| (key.clone(), position)));
             self.limit -= self.rows.expire((&key, first), horizon, self.limit, note);
         }
+        self.limit -= self.staged.expire(horizon, self.limit);
     }
 
     /// The earliest row, if it is before `horizon` and the limit allows its removal.
@@ -133,11 +162,13 @@ impl JoinBuffer {
     }
 
     pub(crate) fn commit(&mut self) {
+        self.staged.commit();
         self.undo_log.clear();
         self.removed_before = self.removed.len();
     }
 
     pub(crate) fn rollback(&mut self) {
+        self.staged.rollback();
         while let Some((key, position, row)) = self.undo_log.pop() {
             self.rows.set(&key, position, row.as_ref().map(Row::borrowed));
         }
@@ -146,6 +177,7 @@ impl JoinBuffer {
 
     /// Emits the rows that have changed since the last call. A row that was added and removed since then is omitted.
     pub(crate) fn changes(&mut self, sink: RowSink<'_>) {
+        self.unstage();
         debug_assert!(self.undo_log.is_empty(), "a record is still in flight");
         std::mem::take(&mut self.removed).into_iter().for_each(|(key, position)| sink(&key, position, None));
         self.removed_before = 0;
@@ -154,6 +186,7 @@ impl JoinBuffer {
 
     /// Emits the rows that the record in flight has set.
     pub(crate) fn uncommitted(&mut self, sink: RowSink<'_>) {
+        self.unstage();
         for (key, position, _) in &self.undo_log {
             self.rows.scan(key, *position..=*position, |position, row| {
                 sink(key, position, Some(row));
@@ -163,7 +196,8 @@ impl JoinBuffer {
     }
 
     /// Emits every row of a buffer in memory.
-    pub(crate) fn all(&self, sink: RowSink<'_>) {
+    pub(crate) fn all(&mut self, sink: RowSink<'_>) {
+        self.unstage();
         self.rows.each_cached(sink);
     }
 

@@ -18,6 +18,8 @@ pub(super) struct Side<T> {
     pub(super) buffer: JoinBuffer,
     /// Whether the join emits the unmatched rows of this side.
     pub(super) emits_unmatched: bool,
+    /// How long after its event time a row expires, in milliseconds.
+    retention: i64,
     /// Recently matched rows, each with its encoding. A row is used only if the encoding is equal, so none is ever stale.
     decoded: Vec<Option<(Vec<u8>, Arc<T>)>>,
     hasher: DefaultHashBuilder,
@@ -26,9 +28,9 @@ pub(super) struct Side<T> {
 }
 
 impl<T: Encode + Decode> Side<T> {
-    pub(super) fn new(first_number: u32, emits_unmatched: bool) -> Self {
+    pub(super) fn new(first_number: u32, retention: i64, emits_unmatched: bool) -> Self {
         let (buffer, hasher) = (JoinBuffer::new(first_number), DefaultHashBuilder::default());
-        Self { buffer, emits_unmatched, decoded: Vec::new(), hasher, value: Vec::new() }
+        Self { buffer, emits_unmatched, retention, decoded: Vec::new(), hasher, value: Vec::new() }
     }
 
     /// The partners of a record at `time`: the rows of its key in a range of times. Marks them as matched.
@@ -51,7 +53,11 @@ impl<T: Encode + Decode> Side<T> {
     pub(super) fn push(&mut self, key: &[u8], time: i64, row: &T, is_matched: bool) {
         self.value.clear();
         row.encode(&mut self.value);
-        self.buffer.push(key, time, is_matched || !self.emits_unmatched, &self.value);
+        if self.retention <= 0 && !self.emits_unmatched {
+            self.buffer.push_short_lived(key, time, &self.value);
+        } else {
+            self.buffer.push(key, time, is_matched || !self.emits_unmatched, &self.value);
+        }
     }
 
     /// Removes the rows before `horizon`, and visits the unmatched ones, if the join emits them.

@@ -28,6 +28,8 @@ pub(super) struct SortedRows {
     /// The keys and bounds of the changed pages, some of which may have been removed.
     changed: Vec<(SmallKey, Position)>,
     len: usize,
+    /// An upper bound for the times of all rows.
+    latest: i64,
     backing: Option<Box<Backing>>,
 }
 
@@ -41,7 +43,8 @@ struct KeyRows {
 
 impl SortedRows {
     pub(super) fn on(disk: &Disk, len: usize) -> Self {
-        Self { len, backing: Some(Box::new(Backing::new(disk))), ..Self::default() }
+        let latest = if len == 0 { i64::MIN } else { i64::MAX };
+        Self { len, latest, backing: Some(Box::new(Backing::new(disk))), ..Self::default() }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -113,8 +116,17 @@ impl SortedRows {
         self.keys.get_mut(key)?.scan(key, positions, &mut self.backing, visit)
     }
 
+    /// Adds a row after those with the same key and time, or at `first` if there are none. Returns its position.
+    pub(super) fn append(&mut self, key: &[u8], first: Position, row: Row<&[u8]>) -> Position {
+        // Rows mostly arrive in order, and then need no search.
+        let last = if first.0 > self.latest { None } else { self.last_number(key, first.0) };
+        let position = last.map_or(first, |last| (first.0, last + 1));
+        self.set(key, position, Some(row));
+        position
+    }
+
     /// The highest sequence number among the rows with a key and a time.
-    pub(super) fn last_number(&mut self, key: &[u8], time: i64) -> Option<u32> {
+    fn last_number(&mut self, key: &[u8], time: i64) -> Option<u32> {
         self.load(key);
         let (rows, end) = (self.keys.get_mut(key)?, (time, u32::MAX));
         let index = rows.load(key, end, &mut self.backing);
@@ -135,6 +147,7 @@ impl SortedRows {
 
     /// Sets or removes a row. Returns the status of the row that it replaces.
     pub(super) fn set(&mut self, key: &[u8], position: Position, row: Option<Row<&[u8]>>) -> Option<Status> {
+        self.latest = self.latest.max(position.0);
         let old = self.edit(key, position, row.map(Row::size), |page| page.set(position, row));
         self.len = (self.len + usize::from(row.is_some())).saturating_sub(usize::from(old.is_some()));
         old

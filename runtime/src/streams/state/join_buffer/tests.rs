@@ -18,7 +18,7 @@ fn new(disk: Option<&Disk>, name: i64) -> JoinBuffer {
 
 /// Applies a random operation to both.
 fn step(buffer: &mut JoinBuffer, model: &mut Model, now: i64, rng: &mut impl FnMut(i64) -> i64) {
-    let (key, time) = (vec![7; [0, 1, 1, 1, 40][rng(5) as usize]], now - rng(2) * rng(20));
+    let (key, time) = (vec![7; [0, 1, 1, 1, 40][rng(5) as usize]], now - rng(2) * rng(24));
     match rng(8) {
         0 => {
             let (times, mut found, mut expected) = (time - rng(4)..=time, Vec::new(), Vec::new());
@@ -40,7 +40,11 @@ fn step(buffer: &mut JoinBuffer, model: &mut Model, now: i64, rng: &mut impl FnM
         _ => {
             let number = model.keys().filter(|(at, of, _)| *at == time && *of == key).count() as u32;
             let (is_matched, value) = (rng(4) > 0, vec![rng(256) as u8; [0, 1, 5, 60][rng(4) as usize]]);
-            buffer.push(&key, time, is_matched, &value);
+            if is_matched && rng(4) > 0 {
+                buffer.push_short_lived(&key, time, &value);
+            } else {
+                buffer.push(&key, time, is_matched, &value);
+            }
             model.insert((time, key, number), (is_matched, value));
         }
     }
