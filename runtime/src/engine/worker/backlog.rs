@@ -11,12 +11,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use crate::client::producer::AckTracker;
+
 /// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
 const BATCH_TIME: Duration = Duration::from_millis(100);
 /// The limit to which `BATCH_TIME` grows during a backlog.
 const MAX_BATCH_TIME: Duration = Duration::from_millis(800);
+/// The same for a task that holds only partial aggregates. Each of them costs its reader an update of its state, and a slow
+/// reader leaves this task little of the time.
+const MAX_COMBINING_TIME: Duration = Duration::from_millis(3200);
 /// The batches of a task without state grow up to this size even with a memory budget, because its combiners bound what it holds.
-pub(super) const STATELESS_BATCH_BYTES: usize = 4 << 20;
+const STATELESS_BATCH_BYTES: usize = 4 << 20;
 
 #[derive(Debug)]
 pub(super) struct Backlog {
@@ -62,8 +67,18 @@ impl Backlog {
     /// Doubles the time of the next batch if this one has stayed below the size `limit`, and halves it otherwise. The size of state
     /// changes is known only when they are written, so this is what bounds their memory.
     pub(super) fn note_batch(&mut self, bytes: usize, limit: usize) {
+        self.adapt(bytes, limit, MAX_BATCH_TIME);
+    }
+
+    /// As [`note_batch`](Self::note_batch), for a task without state.
+    pub(super) fn note_stateless_batch(&mut self, acks: &AckTracker) {
+        let max_time = if acks.may_combine { MAX_COMBINING_TIME } else { MAX_BATCH_TIME };
+        self.adapt(acks.buffered_bytes(), STATELESS_BATCH_BYTES, max_time);
+    }
+
+    fn adapt(&mut self, bytes: usize, limit: usize, max_time: Duration) {
         let time = if self.exists && bytes < limit { self.batch_time * 2 } else { self.batch_time / 2 };
-        self.batch_time = time.clamp(BATCH_TIME, MAX_BATCH_TIME);
+        self.batch_time = time.clamp(BATCH_TIME, max_time);
     }
 
     pub(super) fn note_refusal(&mut self) {

@@ -5,7 +5,6 @@ use std::time::Instant;
 
 use tokio::sync::Notify;
 
-use super::backlog::STATELESS_BATCH_BYTES;
 use super::batch::PendingBatch;
 use super::{Halted, Origins, RollbackCause, Worker};
 use crate::client::producer::AckTracker;
@@ -70,9 +69,11 @@ impl<H: EngineTask> Worker<H> {
                 let ends: Vec<ProcessedOffset> = ends.collect();
                 self.task.checkpoint(&mut self.task_state, &ends, &mut batch.acks);
                 if batch.count > 0 {
-                    let limit =
-                        if self.task.is_stateful() { transactions.memory.batch_limit() } else { STATELESS_BATCH_BYTES };
-                    self.backlog.note_batch(batch.acks.buffered_bytes(), limit);
+                    if self.task.is_stateful() {
+                        self.backlog.note_batch(batch.acks.buffered_bytes(), transactions.memory.batch_limit());
+                    } else {
+                        self.backlog.note_stateless_batch(&batch.acks);
+                    }
                 }
                 batch.acks.may_postpone = self.may_postpone(&batch, transactions);
                 let origins = self.origins(&batch);

@@ -6,7 +6,7 @@
 mod index;
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::fmt;
 use std::iter::from_fn;
 use std::ops::Bound;
@@ -76,8 +76,13 @@ impl ElementStore {
     /// Sets or removes an element. The caller passes in `existed` whether [`get`](Self::get) would find the element.
     pub(crate) fn set(&mut self, name: Vec<u8>, value: Option<Vec<u8>>, existed: bool) {
         self.indexes.invalidate(&name);
-        let is_logged = self.changed.get(&name).map_or(existed, |change| change.is_logged);
-        let before = self.changed.insert(name.clone(), Change { value, is_logged });
+        let before = match self.changed.entry(name.clone()) {
+            Entry::Occupied(mut entry) => Some(entry.insert(Change { value, is_logged: entry.get().is_logged })),
+            Entry::Vacant(entry) => {
+                entry.insert(Change { value, is_logged: existed });
+                None
+            }
+        };
         self.undo_log.push((name, before));
     }
 
@@ -95,6 +100,18 @@ impl ElementStore {
             Some(change.value.clone().map(|value| (name.clone(), value)))
         });
         merged.flatten()
+    }
+
+    /// Visits the values of the elements whose names start with `prefix`, in any order.
+    pub(crate) fn each_value(&self, prefix: &[u8], mut visit: impl FnMut(&[u8])) {
+        let next_change = self.changed.range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded)).next();
+        let is_unchanged = next_change.is_none_or(|(name, _)| !name.starts_with(prefix));
+        match &self.logged {
+            Backend::Disk { entries, .. } if is_unchanged && prefix.len() <= MAX_NAME => {
+                entries.scan(prefix).for_each(|(_, value)| visit(&value));
+            }
+            _ => self.scan(prefix, prefix).for_each(|(_, value)| visit(&value)),
+        }
     }
 
     /// Removes and returns the elements whose names start with `prefix`.

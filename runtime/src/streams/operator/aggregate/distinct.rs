@@ -157,7 +157,8 @@ impl HashTable {
     /// Adds hashes, with one read and one write for all those of a bucket.
     fn insert(&mut self, hashes: &mut [u64], buckets: &mut Buckets<'_>) {
         let before = self.bucket_count();
-        hashes.sort_unstable_by_key(|hash| bucket_of(*hash, before));
+        // In the order of their names, consecutive buckets are in the same block on disk.
+        hashes.sort_by_cached_key(|hash| name_order(bucket_of(*hash, before)));
         for added in hashes.chunk_by(|one, other| bucket_of(*one, before) == bucket_of(*other, before)) {
             self.len += buckets.insert(bucket_of(added[0], before), added);
         }
@@ -184,6 +185,16 @@ impl HashTable {
 fn bucket_of(hash: u64, count: u64) -> u64 {
     let mask = (count + 1).next_power_of_two() - 1;
     if hash & mask < count { hash & mask } else { hash & (mask >> 1) }
+}
+
+/// Sorts bucket numbers like their names, which end with the number as an Avro `long`: seven bits at a time, lowest first.
+fn name_order(number: u64) -> [u8; 10] {
+    let mut rest = number << 1;
+    std::array::from_fn(|_| {
+        let [low, ..] = rest.to_le_bytes();
+        rest >>= 7;
+        if rest == 0 { low } else { low | 0x80 }
+    })
 }
 
 struct Buckets<'e> {

@@ -208,7 +208,7 @@ impl Log {
                 read_element::<Vec<Entry>>(chunk).into_iter().for_each(|entry| index.add(entry.hash, entry.bits));
             };
             if self.chunks > MAX_LOOKUPS {
-                elements.scan(prefix, prefix).for_each(|(_, chunk)| add(&chunk));
+                elements.each_value(prefix, add);
             } else {
                 let chunks = (0..self.chunks).filter_map(|number| elements.get(&chunk_name(prefix, number)));
                 chunks.for_each(|chunk| add(&chunk));
