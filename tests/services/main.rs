@@ -45,6 +45,7 @@ mod mock_registry;
 mod networks;
 mod other_clients;
 mod outbox;
+mod pipelining;
 mod postgres;
 mod packs;
 mod process;
@@ -352,6 +353,16 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         rows_committed_in_sqlite_are_relayed_once_and_in_order,
     }
     outbox as "late_requests::" { an_outbox_relay_fences_its_late_commits }
+    pipelining as "pipelining::" {
+        a_refused_first_batch_is_neither_lost_nor_overtaken,
+        an_overtaken_first_batch_is_not_taken_for_written,
+        a_refused_first_command_is_not_lost,
+        held_records_keep_their_order_and_partition_and_fill_batches,
+        held_records_fail_together_without_the_write_permission,
+        murmur2_keeps_records_without_a_key_in_one_partition,
+        a_slow_transaction_keeps_its_timeout_if_the_brokers_allow_no_more,
+        a_slow_transaction_gets_a_longer_timeout,
+    }
     purge as "" { a_refused_purge_of_a_repartition_topic_is_reported }
     queueing as "" {
         queued_records_retain_their_order_headers_and_timestamps,

@@ -27,10 +27,13 @@ const STATISTICS_INTERVAL: Duration = Duration::from_secs(2);
 /// The brokers' default `max.message.bytes`, for topics that do not set one.
 pub(crate) const MAX_MESSAGE_BYTES: u32 = 1_048_588;
 /// The maximum batch size if the topics allow it: librdkafka's default.
-const BATCH_BYTES: u32 = 1_000_000;
+pub(crate) const BATCH_BYTES: u32 = 1_000_000;
 /// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
+pub(crate) const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
+pub(crate) const STICKY_LINGER: &str = "sticky.partitioning.linger.ms";
+const TRANSACTION_LINGER_MS: usize = 500;
 const NO_BROKER: &str = "no broker responded";
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -56,10 +59,9 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
         .set("partitioner", "murmur2_random")
         // Waiting 5 ms fills batches and adds little latency.
         .set("linger.ms", "5")
-        // Apache Kafka processes a connection's requests sequentially anyway, and records that wait in the client form
-        // larger batches. The limit also avoids busy-polling: an idempotent client spins while a partition's batch is
-        // in flight, unless a request to the same broker is queued.
-        .set("max.in.flight.requests.per.connection", "1")
+        // librdkafka sends a request for each partition, and idempotence allows five. That is safe only behind
+        // `producer::gate`, which has to choose the partitions.
+        .set(IN_FLIGHT, if is_overridden(service, STICKY_LINGER) { "1" } else { "5" })
         // Costs a third more client CPU than no compression, and halves the bytes on disk and in replication.
         .set("compression.type", "lz4")
         // A broker rejects a whole batch that exceeds its topic's limit, so batches are sized for the smallest limit. A
@@ -77,10 +79,7 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
 /// The properties of a processor's producer, which waits out a broker outage of any length.
 pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
-    config
-        .set("message.timeout.ms", "0")
-        // A smaller queue, because the input records of the queued output are held in memory too.
-        .set("queue.buffering.max.messages", "20000");
+    config.set("message.timeout.ms", "0");
     overridden(config, service.settings())
 }
 
@@ -88,7 +87,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
 pub(crate) fn caller_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
     // The sender of a command times out after 10 s, so a later delivery is useless.
-    config.set("linger.ms", "0").set("message.timeout.ms", "10000").set("max.in.flight.requests.per.connection", "5");
+    config.set("linger.ms", "0").set("message.timeout.ms", "10000");
     overridden(config, service.settings())
 }
 
@@ -99,8 +98,8 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // A process that replaces this one has the same id, and aborts the transaction that was left open. Other
         // instances have different ids.
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
-        // Records become visible only with the commit, which sends them at once. Larger batches cost the brokers less.
-        .set("linger.ms", "25")
+        // A smaller queue, because the records are also buffered until their commit.
+        .set("queue.buffering.max.messages", "20000")
         // If a process disappears permanently, its open transaction blocks `read_committed` consumers for this long.
         // The records of a transaction that times out are written again in the next one.
         .set("transaction.timeout.ms", "30000")
@@ -108,7 +107,24 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // has died and no other connection changes, a commit hangs forever (librdkafka #5511). Closing idle connections
         // triggers the lookup in time.
         .set("connections.max.idle.ms", "10000");
-    within_transaction_timeout(overridden(config, service.settings()))
+    let mut config = within_transaction_timeout(overridden(config, service.settings()));
+    if !is_overridden(service, "linger.ms") {
+        // Records become visible only with the commit, which sends them at once. A partial batch that left earlier would
+        // make the rest wait for its acknowledgement.
+        let limit = number(&config, "message.timeout.ms").map_or(usize::MAX, |timeout| timeout / 10);
+        config.set("linger.ms", TRANSACTION_LINGER_MS.min(limit).to_string());
+    }
+    config
+}
+
+/// Whether a `TOPOLOGY_KAFKA_*` variable sets this property.
+pub(crate) fn is_overridden(service: &Service, property: &str) -> bool {
+    service.settings().kafka().any(|(name, _)| name == property)
+}
+
+/// The value of a property, if it is set to an integer.
+pub(crate) fn number(config: &ClientConfig, property: &str) -> Option<usize> {
+    config.get(property)?.parse().ok()
 }
 
 /// Caps the delivery timeout at the transaction timeout, as librdkafka requires.
@@ -180,12 +196,17 @@ pub(crate) fn topic_state<C: ClientContext>(client: &Client<C>, topic: &str) -> 
 }
 
 /// The partition count of a topic, or the reason why the topic cannot be used yet.
-pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<i32, String> {
+fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<i32, String> {
+    partition_leaders(client, topic).map(|leaders| i32::try_from(leaders.len()).unwrap_or(i32::MAX))
+}
+
+/// As [`partition_count`], but returns each partition with its leader, or -1.
+pub(crate) fn partition_leaders<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<Vec<(i32, i32)>, String> {
     let metadata = client.fetch_metadata(Some(topic), METADATA_TIMEOUT);
     let metadata = metadata.map_err(|error| format!("{NO_BROKER}: {error}"))?;
     let found = metadata.topics().iter().find(|found| found.name() == topic);
-    match found.map(|found| (found.error().map(RDKafkaErrorCode::from), found.partitions().len())) {
-        Some((None, count @ 1..)) => Ok(i32::try_from(count).unwrap_or(i32::MAX)),
+    match found.map(|found| (found.error().map(RDKafkaErrorCode::from), found.partitions())) {
+        Some((None, partitions @ [_, ..])) => Ok(partitions.iter().map(|one| (one.id(), one.leader())).collect()),
         None | Some((None | Some(RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::UnknownTopic), _)) => {
             Err(format!("topic `{topic}` does not exist on the cluster; `topology apply` creates it"))
         }

@@ -14,6 +14,8 @@
 //! * `spans`: the OpenTelemetry span of a record.
 //! * `atomic`: synchronous transactions.
 //! * `transactor`: the interface of a transactional client.
+//! * `progress`: flushes a transaction, and notices that it needs a longer timeout.
+//! * `partitioner`, `gate`, `pipeline`: several requests in flight, without transactions.
 //! * `target`: the destination of records, which is a cluster or a test's in-memory sink.
 //! * `client`: the librdkafka client, its callbacks, and the resending of rejected batches.
 
@@ -23,11 +25,15 @@ pub(crate) mod broadcast;
 pub(crate) mod buffer;
 pub(crate) mod client;
 pub(crate) mod delivery;
+mod gate;
 pub(crate) mod limits;
 mod lost;
 pub(crate) mod format_gate;
 pub(crate) mod packing;
+mod partitioner;
+mod pipeline;
 pub(crate) mod probe;
+mod progress;
 mod queueing;
 #[cfg(feature = "opentelemetry")]
 mod spans;

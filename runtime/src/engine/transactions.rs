@@ -14,6 +14,7 @@
 //! * `fenced`: replaces clients that are fenced or have failed.
 //! * `torn`: stops the service if a transaction has ended too early.
 //! * `memory`: bounds the pending commits while the brokers are slow.
+//! * `round_trip`: how distant the brokers are.
 
 mod commit_loop;
 mod fenced;
@@ -21,6 +22,7 @@ mod memory;
 mod packer;
 mod pending;
 mod refused;
+mod round_trip;
 mod topic_check;
 mod torn;
 mod write;
@@ -46,6 +48,7 @@ use crate::service::{ServiceError, Shutdown};
 use commit_loop::CommitLoop;
 use memory::PendingMemory;
 use pending::{PendingCommit, Request};
+use round_trip::CommitRoundTrip;
 use writers::Writers;
 
 /// The consumer whose offsets are committed.
@@ -65,6 +68,7 @@ pub(crate) struct Transactions {
     /// Held by the commit thread from its last check of partition ownership until the coordinator has the offsets.
     sending_offsets: Arc<Mutex<()>>,
     pub(crate) memory: PendingMemory,
+    pub(crate) round_trip: Arc<CommitRoundTrip>,
     /// How many tasks are far behind their input.
     pub(crate) tasks_behind: Arc<AtomicUsize>,
 }
@@ -116,6 +120,7 @@ impl Transactions {
             shutdown: shutdown.clone(),
             open: Vec::new(),
             attempted: 0,
+            round_trip: Arc::default(),
             probes: Vec::new(),
             writers: Writers::of(producer)?,
         };
@@ -125,8 +130,12 @@ impl Transactions {
             return Err(ServiceError::client(error));
         }
         let sending_offsets = Arc::clone(&commit_loop.sending_offsets);
+        let round_trip = Arc::clone(&commit_loop.round_trip);
         let (producer, memory) = (producer.clone(), PendingMemory::default());
-        Ok((Self { producer, requests, group, sending_offsets, memory, tasks_behind: Arc::default() }, commit_loop))
+        Ok((
+            Self { producer, requests, group, sending_offsets, memory, round_trip, tasks_behind: Arc::default() },
+            commit_loop,
+        ))
     }
 
     /// Blocks until no offsets of lost partitions are being sent to the group coordinator.

@@ -24,6 +24,7 @@
 mod context;
 mod process;
 mod commit;
+mod retained;
 mod retry;
 mod on_error;
 mod idle;

@@ -118,11 +118,25 @@ pub(crate) struct Report<'a> {
 
 impl<'a> Report<'a> {
     /// The record's partition and offset, or the error.
+    ///
+    /// A success without an offset is one that librdkafka has inferred from that of a later batch. That is wrong if the
+    /// broker did not know the producer, so the outcome is as uncertain as after a timeout.
     pub(crate) fn outcome(self) -> Result<(i32, i64), RDKafkaErrorCode> {
         match RDKafkaErrorCode::from(self.message.err) {
+            RDKafkaErrorCode::NoError if self.message.offset == i64::from(bindings::RD_KAFKA_OFFSET_INVALID) => {
+                Err(RDKafkaErrorCode::RequestTimedOut)
+            }
             RDKafkaErrorCode::NoError => Ok((self.message.partition, self.message.offset)),
             code => Err(code),
         }
+    }
+
+    pub(crate) fn partition(self) -> i32 {
+        self.message.partition
+    }
+
+    pub(crate) fn value_len(self) -> usize {
+        self.message.len
     }
 
     /// The headers of the record, for [`record`](Self::record).

@@ -14,6 +14,7 @@ use rdkafka::bindings::{self, rd_kafka_topic_t};
 use rdkafka::client::{Client, ClientContext};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 
+use super::offsets::Offsets;
 use super::outgoing::{HeaderList, Outgoing, Values};
 use super::report::{Receipt, Reports};
 
@@ -73,6 +74,11 @@ impl<C: WriterContext> Writer<C> {
         self.client().context()
     }
 
+    /// The index that delivery reports have for a topic: the first one, if the topic is listed twice.
+    pub(crate) fn reported_index(&self, topic: usize) -> usize {
+        self.topics.iter().position(|other| Some(other) == self.topics.get(topic)).unwrap_or(topic)
+    }
+
     /// Copies a record into the client's queue. Never waits.
     pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<C::Ticket>) -> Result<(), Refused<C::Ticket>> {
         let Some(topic) = self.topics.get(record.topic) else {
@@ -97,6 +103,16 @@ impl<C: WriterContext> Writer<C> {
         }
         // SAFETY: the opaque pointer was created above, and the client did not take it.
         Err(Refused { code, receipt: unsafe { Receipt::from_opaque(opaque) } })
+    }
+
+    /// Runs `write` while the client sends nothing to a partition. The client notices the end with the next flush.
+    pub(crate) fn while_paused(&self, topic: &str, partition: i32, write: impl FnOnce()) {
+        let partitions = Offsets::of(&[(topic, partition, 0)]);
+        // SAFETY: the client and the list are alive. The call skips an unknown partition.
+        unsafe { bindings::rd_kafka_pause_partitions(self.client().native_ptr(), partitions.as_ptr()) };
+        write();
+        // SAFETY: as above.
+        unsafe { bindings::rd_kafka_resume_partitions(self.client().native_ptr(), partitions.as_ptr()) };
     }
 
     /// Waits for the next event of the client and hands it to the context.

@@ -149,6 +149,11 @@ impl RecordBuffer {
         })
     }
 
+    /// The record at this position. Its headers replace the content of `headers`.
+    pub(super) fn get<'c: 'h, 'h>(&'c self, position: usize, headers: &'h mut Vec<Header<'c>>) -> Outgoing<'h> {
+        self.records[position].read(&self.chunks, headers).1
+    }
+
     /// Replaces the output of the input record at `replaced` with `replacement`.
     pub(crate) fn replace(&mut self, replaced: usize, replacement: &Self) {
         let mut buffer = Self::default();

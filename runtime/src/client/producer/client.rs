@@ -4,8 +4,10 @@
 //! Each of these records is therefore resent in its own batch, and fails only if it is rejected again. Resent records
 //! can be reordered with records that were sent later.
 
-use std::collections::HashMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+mod reported;
+
+use std::collections::{HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::thread;
 use std::thread::JoinHandle;
@@ -23,6 +25,9 @@ use super::acks::{AckBatch, AckRegistry};
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::{Limits, Refusal};
 use super::lost::Lost;
+use super::partitioner::Partitioner;
+use super::pipeline::Pipeline;
+use super::progress::TransactionProgress;
 use super::transactor::{TransactionReports, WriterSlot};
 use crate::client::config;
 use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
@@ -30,6 +35,7 @@ use crate::record::error::SendError;
 use crate::service::metrics::ProducedTopic;
 use crate::service::readiness::Readiness;
 use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
+use reported::ReportedRange;
 
 /// The maximum time that the delivery report thread blocks in one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
@@ -57,6 +63,11 @@ pub(crate) struct ClientState {
     pub(crate) ack_registry: Arc<AckRegistry>,
     pub(crate) lost: Lost,
     pub(crate) limits: Limits,
+    pub(super) partitioner: Partitioner,
+    /// The longer `transaction.timeout.ms` that new clients need, or 0. `None` if the user has set a timeout.
+    extended_timeout_ms: Option<AtomicUsize>,
+    /// The shortest of those timeouts that the brokers have refused.
+    pub(super) refused_timeout_ms: AtomicUsize,
     /// The offset after the last written record, by topic index and partition.
     ends: Mutex<HashMap<(usize, i32), i64>>,
     pub(crate) readiness: Arc<Readiness>,
@@ -72,11 +83,17 @@ impl ProducerClient {
         topics: &[&'static str],
         service: &Service,
     ) -> Result<Self, ServiceError> {
+        let has_timeout = ["transaction.timeout.ms", "message.timeout.ms"]
+            .iter()
+            .any(|property| config::is_overridden(service, property));
         let state = Arc::new(ClientState {
             topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
             ack_registry: Arc::default(),
             lost: Lost::default(),
             limits: Limits::new(topics.len()),
+            partitioner: Partitioner::new(topics.len(), config),
+            extended_timeout_ms: (!has_timeout).then(AtomicUsize::default),
+            refused_timeout_ms: AtomicUsize::new(usize::MAX),
             ends: Mutex::default(),
             readiness: Arc::clone(service.readiness()),
             queue_space: QueueCapacity::of(config),
@@ -86,7 +103,7 @@ impl ProducerClient {
             SingleRecordWriter { config: config.clone(), state: Arc::clone(&state), writer: OnceLock::new() };
         // A second client cannot take part in the transactions of the first.
         let resender = config.get("transactional.id").is_none().then_some(resender);
-        let callbacks = Callbacks::new(&state, resender);
+        let callbacks = Callbacks::new(config, &state, resender);
         let writer = PolledWriter::new(config, topics, callbacks)?;
         let mut tasks = JoinSet::new();
         // For a transactional client, the commit thread handles fatal errors, and may replace the client.
@@ -107,8 +124,13 @@ impl ProducerClient {
         if let Some(id) = self.config.get("transactional.id") {
             config.set("transactional.id", slot.transactional_id(id));
         }
+        let timeout = self.state.extended_timeout_ms();
+        if config::number(&config, "transaction.timeout.ms").is_some_and(|initial| timeout > initial) {
+            tracing::warn!("the brokers write a transaction so slowly that its timeout is raised to {timeout} ms");
+            config.set("transaction.timeout.ms", timeout.to_string()).set("message.timeout.ms", timeout.to_string());
+        }
         let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
-        PolledWriter::new(&config, &topics, Callbacks::new(&self.state, None))
+        PolledWriter::new(&config, &topics, Callbacks::new(&config, &self.state, None))
     }
 
     pub(crate) fn writer(&self) -> &PolledWriter {
@@ -119,13 +141,22 @@ impl ProducerClient {
         &self.state
     }
 
-    pub(crate) fn inner(&self) -> &rdkafka::client::Client<Callbacks> {
-        self.writer.writer.client()
+    /// Fetches the partition count of a topic, or the reason why it cannot be written to. Blocks.
+    pub(crate) fn partition_count(&self, topic: &str) -> Result<i32, String> {
+        let leaders = config::partition_leaders(self.writer.writer.client(), topic)?;
+        for number in (0..self.state.topics.len()).filter(|number| self.state.topic(*number) == topic) {
+            self.state.partitioner.update(number, leaders.clone());
+        }
+        if let Some(pipeline) = &self.writer.writer.context().pipeline {
+            let mut gate = pipeline.gate();
+            gate.brokers = gate.brokers.max(leaders.iter().map(|(_, leader)| leader).collect::<HashSet<_>>().len());
+        }
+        Ok(i32::try_from(leaders.len()).unwrap_or(i32::MAX))
     }
 
     /// Enqueues a record, unless the queue is full.
     pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), Refused<Ticket>> {
-        self.writer.writer.write(record, receipt)
+        self.writer.writer.enqueue(record, receipt)
     }
 
     /// Resolves when the queue may have space again.
@@ -142,7 +173,7 @@ impl ProducerClient {
             return Ok(());
         }
         let deadline = Instant::now() + limit;
-        let flush = |client: &Writer<Callbacks>| client.flush(deadline.saturating_duration_since(Instant::now()));
+        let flush = |client: &Writer<Callbacks>| client.flush_all(deadline.saturating_duration_since(Instant::now()));
         // Flush the resending client last: it gets its records from the main client, and may be created meanwhile.
         let records = flush(&self.writer.writer) + self.writer.writer.context().resender().map_or(0, flush);
         if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
@@ -150,7 +181,7 @@ impl ProducerClient {
 
     /// Fails all unacknowledged records.
     pub(crate) fn purge(&self) {
-        self.writer.writer.purge();
+        self.writer.writer.purge_all();
         self.writer.writer.context().resender().into_iter().for_each(Writer::purge);
     }
 }
@@ -193,7 +224,8 @@ impl PolledWriter {
         let poll = move || {
             while !closing.load(Ordering::Acquire) {
                 polled.poll(POLL_TIMEOUT);
-                polled.context().state.queue_space.wake_senders(|| polled.in_flight());
+                polled.release_due();
+                polled.context().state.queue_space.wake_senders(|| polled.queued());
             }
         };
         let thread = thread::Builder::new().name("producer".to_owned()).spawn(poll).map_err(ServiceError::Threads)?;
@@ -207,6 +239,7 @@ impl Drop for PolledWriter {
         self.writer.wake();
         // The thread panics only on a bug in this crate, and the panic has already been reported.
         self.thread.take().map(JoinHandle::join);
+        self.writer.purge_all();
     }
 }
 
@@ -231,7 +264,7 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, shutdown: Shu
     let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
     sleep(waited).await;
     let Some(writer) = writer.upgrade() else { return };
-    let pending = |writer: &Writer<Callbacks>| writer.flush(Duration::ZERO);
+    let pending = |writer: &Writer<Callbacks>| writer.flush_all(Duration::ZERO);
     let records = pending(&writer) + writer.context().resender().map_or(0, pending);
     if records > 0 {
         shutdown.fail(ServiceError::Unflushed { records, waited });
@@ -240,15 +273,26 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, shutdown: Shu
 
 /// Receives acknowledgements and the client's errors, on the client's polling thread.
 pub(crate) struct Callbacks {
-    state: Arc<ClientState>,
+    pub(super) state: Arc<ClientState>,
     /// Resends the records of a rejected batch. `None` for a client that is transactional or sends single records.
     resender: Option<SingleRecordWriter>,
     pub(super) transaction: TransactionReports,
+    pub(super) progress: Option<TransactionProgress>,
+    pub(super) pipeline: Option<Pipeline>,
+    /// Whether the runtime chooses the partitions of records without a key.
+    pub(super) chooses_partitions: bool,
 }
 
 impl Callbacks {
-    fn new(state: &Arc<ClientState>, resender: Option<SingleRecordWriter>) -> Self {
-        Self { state: Arc::clone(state), resender, transaction: TransactionReports::default() }
+    fn new(config: &ClientConfig, state: &Arc<ClientState>, resender: Option<SingleRecordWriter>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            resender,
+            transaction: TransactionReports::default(),
+            progress: TransactionProgress::of(config),
+            pipeline: Pipeline::of(config),
+            chooses_partitions: Partitioner::applies_to(config),
+        }
     }
 
     fn resender(&self) -> Option<&Writer<Callbacks>> {
@@ -268,6 +312,11 @@ impl ClientContext for Callbacks {
 
     fn stats(&self, statistics: Statistics) {
         config::note_brokers(&statistics, &self.state.readiness);
+        for (number, (name, _)) in self.state.topics.iter().enumerate().filter(|_| self.chooses_partitions) {
+            if let Some(reported) = statistics.topics.get(*name) {
+                self.state.partitioner.observe(number, reported);
+            }
+        }
     }
 }
 
@@ -276,13 +325,17 @@ impl WriterContext for Callbacks {
 
     fn settled(&self, reports: Reports<'_, Ticket>) {
         let mut ack_batch = AckBatch::new(&self.state.ack_registry);
-        let mut written = WrittenRange { topic: 0, partition: 0, end: 0, count: 0, state: &self.state };
+        let mut range = ReportedRange::new(self);
         for (report, receipt) in reports {
             let outcome = report.outcome();
             self.transaction.add(&outcome);
+            range.add(report, outcome.ok().map(|(_, offset)| offset));
+            if let (Err(code @ RDKafkaErrorCode::TopicAuthorizationFailed), Some(pipeline)) = (outcome, &self.pipeline)
+            {
+                pipeline.gate().fail_held((report.topic, report.partition()), code);
+            }
             match (outcome, &self.resender) {
                 (Ok((partition, offset)), _) => {
-                    written.add(report.topic, partition, offset);
                     match receipt {
                         Receipt::None => {}
                         Receipt::Number(number) => ack_batch.settle(number, Ok(())),
@@ -300,6 +353,15 @@ impl WriterContext for Callbacks {
 }
 
 impl ClientState {
+    pub(super) fn topic(&self, number: usize) -> &'static str {
+        self.topics[number].0
+    }
+
+    pub(super) fn extended_timeout_ms(&self) -> usize {
+        let needed = self.extended_timeout_ms.as_ref().map_or(0, |timeout| timeout.load(Ordering::Relaxed));
+        needed.min(self.refused_timeout_ms.load(Ordering::Relaxed) / 2)
+    }
+
     /// The offset after the last record that was written to a partition since the last call, if there is one.
     pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
@@ -318,7 +380,13 @@ impl ClientState {
     }
 
     /// Reports a delivery failure to the holder of the receipt.
-    fn refuse(&self, topic: usize, code: RDKafkaErrorCode, receipt: Receipt<Ticket>, ack_batch: &mut AckBatch<'_>) {
+    pub(super) fn refuse(
+        &self,
+        topic: usize,
+        code: RDKafkaErrorCode,
+        receipt: Receipt<Ticket>,
+        ack_batch: &mut AckBatch<'_>,
+    ) {
         let Some((name, metrics)) = self.topics.get(topic) else { return };
         metrics.failed();
         let error = refusal(name, code);
@@ -332,43 +400,6 @@ impl ClientState {
             Receipt::Number(number) => ack_batch.settle(number, Err(error)),
             Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
         }
-    }
-}
-
-/// Counts consecutive written records of a partition, and publishes each count once.
-struct WrittenRange<'a> {
-    topic: usize,
-    partition: i32,
-    end: i64,
-    count: u64,
-    state: &'a ClientState,
-}
-
-impl WrittenRange<'_> {
-    fn add(&mut self, topic: usize, partition: i32, offset: i64) {
-        if (topic, partition) != (self.topic, self.partition) {
-            self.publish();
-            (self.topic, self.partition, self.end) = (topic, partition, 0);
-        }
-        // A record that was reported as a duplicate after a retry has no offset.
-        self.end = self.end.max(offset + 1);
-        self.count += 1;
-    }
-
-    fn publish(&mut self) {
-        let count = std::mem::take(&mut self.count);
-        if let Some((_, metrics)) = self.state.topics.get(self.topic).filter(|_| count > 0) {
-            metrics.delivered(count);
-            let mut ends = self.state.ends.lock().unwrap_or_else(PoisonError::into_inner);
-            let end = ends.entry((self.topic, self.partition)).or_default();
-            *end = self.end.max(*end);
-        }
-    }
-}
-
-impl Drop for WrittenRange<'_> {
-    fn drop(&mut self) {
-        self.publish();
     }
 }
 
@@ -407,8 +438,8 @@ impl SingleRecordWriter {
             );
         }
         let mut config = self.config.clone();
-        config.set("batch.num.messages", "1");
-        let callbacks = Callbacks::new(&self.state, None);
+        config.set("batch.num.messages", "1").set(config::IN_FLIGHT, "1");
+        let callbacks = Callbacks::new(&config, &self.state, None);
         match PolledWriter::new(&config, &topics, callbacks) {
             Ok(polled) => Some(polled),
             Err(error) => {

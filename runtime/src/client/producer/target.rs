@@ -138,7 +138,7 @@ impl Target {
     /// The partition count of a topic, or the reason why it cannot be written to.
     pub(crate) fn partition_count(&self, topic: &str) -> Result<i32, String> {
         match self {
-            Self::Cluster(client) => crate::client::config::partition_count(client.inner(), topic),
+            Self::Cluster(client) => client.partition_count(topic),
             Self::Memory(_) => Ok(1),
         }
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::client::PolledWriter;
+use super::client::{Callbacks, PolledWriter};
 use crate::librdkafka::{GroupMetadata, OffsetCommit, Outgoing, Receipt, TopicId, TopicIds, TransactionError};
 
 /// The error message for a [torn](Transactor::is_torn) transaction.
@@ -20,6 +20,11 @@ pub(crate) trait Transactor: Send + Sync {
 
     /// Whether a request of an earlier transaction may still reach a broker, so that a new client is needed.
     fn needs_new_epoch(&self) -> bool;
+
+    /// Whether transactions take so long that a new client would get a longer timeout.
+    fn needs_longer_timeout(&self) -> bool {
+        false
+    }
 
     fn begin(&self) -> Result<(), TransactionError>;
 
@@ -99,24 +104,56 @@ impl TransactionReports {
 
 impl Transactor for PolledWriter {
     fn init(&self, limit: Duration) -> Result<(), TransactionError> {
-        self.writer.raw.init_transactions(limit)
+        let Callbacks { state, progress, .. } = self.writer.context();
+        self.writer.raw.init_transactions(limit).inspect_err(|_| {
+            if let Some((RDKafkaErrorCode::InvalidTransactionTimeout, _)) = self.writer.client().fatal_error()
+                && let Some(progress) = progress.as_ref().filter(|_| state.extended_timeout_ms() > 0)
+            {
+                state.refused_timeout_ms.fetch_min(progress.timeout_ms, Ordering::Relaxed);
+            }
+        })
     }
 
     fn needs_new_epoch(&self) -> bool {
         self.writer.raw.needs_new_epoch()
     }
 
+    fn needs_longer_timeout(&self) -> bool {
+        let Callbacks { state, progress, .. } = self.writer.context();
+        progress.as_ref().is_some_and(|progress| progress.timeout_ms < state.extended_timeout_ms())
+    }
+
     fn begin(&self) -> Result<(), TransactionError> {
-        self.writer.context().transaction.clear();
+        let Callbacks { state, progress, transaction, .. } = self.writer.context();
+        transaction.clear();
+        state.partitioner.rotate();
+        if let Some(progress) = progress {
+            progress.begin();
+        }
         self.writer.raw.begin_transaction()
     }
 
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
-        self.writer.write(record, Receipt::None).map_err(|refused| refused.code)
+        let write = |record: &Outgoing<'_>| self.writer.enqueue(record, Receipt::None).map_err(|refused| refused.code);
+        let Callbacks { state, progress: Some(progress), chooses_partitions, .. } = self.writer.context() else {
+            return write(record);
+        };
+        progress.add(record);
+        if record.key.is_some() || record.partition.is_some() || !chooses_partitions {
+            return write(record);
+        }
+        // Each further partition costs the transaction a request, and a round trip if it is added late.
+        match write(&Outgoing { partition: state.partitioner.partition(record), ..*record }) {
+            Err(RDKafkaErrorCode::UnknownPartition) => write(record),
+            written => written,
+        }
     }
 
     fn flush(&self, limit: Duration) -> usize {
-        self.writer.flush(limit)
+        match &self.writer.context().progress {
+            Some(progress) => progress.flush(limit, |limit| self.writer.flush(limit)),
+            None => self.writer.flush_all(limit),
+        }
     }
 
     fn send_offsets(
@@ -164,7 +201,11 @@ impl Transactor for PolledWriter {
             Code::UnsupportedForMessageFormat,
             Code::UnsupportedVersion,
         ];
-        self.writer.client().fatal_error().is_some_and(|(code, _)| PERMANENT.contains(&code))
+        let Callbacks { state, progress, .. } = self.writer.context();
+        // After the brokers have refused a raised timeout, a new client gets the previous one.
+        let refused = state.refused_timeout_ms.load(Ordering::Relaxed);
+        progress.as_ref().is_none_or(|progress| progress.timeout_ms < refused)
+            && self.writer.client().fatal_error().is_some_and(|(code, _)| PERMANENT.contains(&code))
     }
 
     fn topic_ids(&self) -> Option<TopicIds<'_>> {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::GroupOffsets;
 use super::pending::{PendingCommit, Request};
 use super::refused::RefusedOutput;
+use super::round_trip::CommitRoundTrip;
 use super::topic_check::TopicCheck;
 use super::writers::Writers;
 use crate::client::producer::Producer;
@@ -42,6 +43,7 @@ pub(crate) struct CommitLoop {
     /// Probes, which are answered when no transaction is open.
     pub(super) probes: Vec<Probe>,
     pub(super) writers: Writers,
+    pub(super) round_trip: Arc<CommitRoundTrip>,
 }
 
 /// Which pending commits a transaction includes, and how their records are batched.
@@ -210,10 +212,13 @@ impl CommitLoop {
     /// Begins a transaction. If an earlier request may still reach a broker, a new client first fences that request.
     pub(super) fn begin(&mut self) -> Result<(), Aborted> {
         self.attempted = 0;
-        if self.writer().needs_new_epoch() {
+        let needs_new_epoch = self.writer().needs_new_epoch();
+        if needs_new_epoch {
             tracing::info!(
                 "a transactional request was repeated or got no response; continuing with a new producer epoch"
             );
+        }
+        if needs_new_epoch || self.writer().needs_longer_timeout() {
             self.writers.replace_current(&self.producer).map_err(Aborted::Fatal)?;
             self.with_retries(|| self.writer().init(CALL_TIMEOUT)).map_err(|error| Aborted::Fatal(fatal(&error)))?;
         }
@@ -245,6 +250,8 @@ impl CommitLoop {
         let written = &self.open[..commits];
         let topic_check = TopicCheck::start(self, written);
         self.write_broadcasts(written)?;
+        // Sending the offsets meanwhile would save two round trips, but a torn transaction could then commit them without
+        // their output.
         self.flush()?;
         // Use each partition's last offset rather than its highest, because offsets decrease when a log is truncated.
         let ends = written.iter().flat_map(|pending| &pending.ends);
@@ -262,7 +269,9 @@ impl CommitLoop {
         drop(sending);
         topic_check.map_or(Ok(()), TopicCheck::finish)?;
         self.attempted = commits;
+        let requested = self.writer().now();
         self.with_retries(|| self.writer().commit(CALL_TIMEOUT))?;
+        self.round_trip.note(self.writer().now() - requested);
         self.writers.next();
         Ok(commits)
     }

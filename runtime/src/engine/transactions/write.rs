@@ -34,6 +34,9 @@ impl CommitLoop {
         let started = self.writer().now();
         self.postpone();
         let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
+        // Distant brokers space the commits anyway, so collect only while they add the partitions to the transaction.
+        let short_interval =
+            self.round_trip.if_distant().map_or(SHORT_COMMIT_INTERVAL, |time| time.min(COMMIT_INTERVAL));
         let mut packer = Packer::default();
         for pending in &self.open {
             records += self.write(pending, &mut packer)?;
@@ -46,11 +49,12 @@ impl CommitLoop {
                 // Stop waiting for requests if a partition is halted, because its revocation waits for this commit.
                 // Check that only when the channel is empty: a scan of all pending commits costs more than writing a
                 // request.
-                let soon = if records < FEW_RECORDS { end.min(started + SHORT_COMMIT_INTERVAL) } else { end };
-                if self.writer().now() >= soon || self.open.iter().any(PendingCommit::is_halted) {
+                let soon = if records < FEW_RECORDS { end.min(started + short_interval) } else { end };
+                let remaining = soon.saturating_duration_since(self.writer().now());
+                if remaining.is_zero() || self.open.iter().any(PendingCommit::is_halted) {
                     return Err(RecvTimeoutError::Disconnected);
                 }
-                self.requests.recv_timeout(self.writer().wait(POLL_INTERVAL))
+                self.requests.recv_timeout(self.writer().wait(POLL_INTERVAL.min(remaining)))
             });
             match next {
                 // Skip a lost commit, because writing its records would abort the whole transaction.

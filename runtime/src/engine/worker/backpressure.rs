@@ -4,16 +4,19 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::batch::PendingBatch;
+use super::retained::RetainedInput;
 use super::{Halted, Worker, idle};
 use crate::engine::EngineTask;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
 use crate::engine::transactions::Transactions;
 
-/// The maximum number of records per partition that wait for acknowledgements.
+/// How many records per partition may always wait for acknowledgements. More need a share of [`RetainedInput`].
 const MAX_IN_FLIGHT: usize = 2000;
 /// Replaces `MAX_IN_FLIGHT` with transactions. It is higher because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
+/// How many times as many records wait during a backlog if the brokers are distant. The limit on bytes still applies.
+const DISTANT_FACTOR: usize = 4;
 /// Records that only change state or partial aggregates buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
 const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
 /// During a backlog, this many output records of a stateful task count as one, because each batch writes all its changed keys again.
@@ -25,10 +28,21 @@ const ACK_OVERDUE: Duration = Duration::from_secs(15);
 impl<H: EngineTask> Worker<H> {
     /// Whether more records may be taken from the queue.
     pub(super) fn has_room(&self) -> bool {
-        let limit = if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT };
-        // During a backlog, the task fills its next batch while a full one is committed.
-        let limit = if self.backlog.exists() { 2 * limit } else { limit };
-        self.weight_in_flight() < limit && self.has_memory()
+        let weight = self.weight_in_flight();
+        let is_below_limit = match &self.task_context.transactions {
+            None => weight < MAX_IN_FLIGHT || RetainedInput::has_room(),
+            Some(_) if !self.backlog.exists() => weight < MAX_UNCOMMITTED,
+            // During a backlog, the task fills its next batch while a full one is committed.
+            Some(transactions) => {
+                weight < 2 * MAX_UNCOMMITTED * transactions.round_trip.if_distant().map_or(1, |_| DISTANT_FACTOR)
+            }
+        };
+        is_below_limit && self.has_memory()
+    }
+
+    /// Whether a task without transactions needs the shared budget for this batch.
+    pub(super) fn exceeds_allowance(&self, batch: &PendingBatch) -> bool {
+        self.weight_in_flight() + batch.weight >= MAX_IN_FLIGHT
     }
 
     /// Whether the commit of a batch is in no hurry: its results are late anyway, and the task has half of its room left.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use super::retained::RetainedInput;
 use crate::client::producer::AckTracker;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::Records;
@@ -11,6 +12,7 @@ use crate::engine::raw::RawRecord;
 /// Processed records that are committed together.
 pub(super) struct PendingBatch {
     pub(super) records: Arc<Records>,
+    pub(super) retained: Option<RetainedInput>,
     pub(super) acks: AckTracker,
     pub(super) count: usize,
     /// How many records the batch counts as towards the in-flight limit.
@@ -35,6 +37,7 @@ impl PendingBatch {
         let started = Instant::now();
         Self {
             records,
+            retained: None,
             acks,
             count: 0,
             weight: 0,

@@ -6,6 +6,7 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 use super::batch::PendingBatch;
+use super::retained::RetainedInput;
 use super::{Halted, Origins, RollbackCause, Worker};
 use crate::client::producer::AckTracker;
 use crate::engine::EngineTask;
@@ -56,7 +57,10 @@ impl<H: EngineTask> Worker<H> {
         }
         (batch.weight, batch.sent) = (self.weight(&batch), Instant::now());
         match &self.task_context.transactions {
-            None => batch.acks.close(),
+            None => {
+                batch.acks.close();
+                batch.retained = self.exceeds_allowance(&batch).then(|| RetainedInput::of(&batch.records));
+            }
             Some(transactions) => {
                 let ends = batch.ends().map(|(input, end)| (input, self.partition_states[input].past_markers(end)));
                 let ends = ends.map(|(input, end)| ProcessedOffset {
