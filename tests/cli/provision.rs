@@ -14,6 +14,7 @@ mod partial;
 mod permissions;
 mod pipelines;
 mod prefixes;
+mod remote;
 mod replicas;
 mod risks;
 mod sequences;

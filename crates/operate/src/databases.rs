@@ -40,12 +40,22 @@ pub struct DatabaseFinding {
 
 /// The findings for the named connector, or else for all. `root` is the directory of the manifest.
 pub async fn findings(topology: &Topology, root: &Path, name: Option<&str>) -> Vec<DatabaseFinding> {
-    let sources = sources(topology, name);
-    let catalogs = catalogs(topology, root, &sources).await;
+    findings_of(topology, root, sources(topology, name), Catalogs::new()).await
+}
+
+/// Reads only the databases whose catalog is not `known`.
+async fn findings_of(
+    topology: &Topology,
+    root: &Path,
+    sources: Vec<&Connector>,
+    mut known: Catalogs,
+) -> Vec<DatabaseFinding> {
+    let unknown: Vec<_> = sources.iter().copied().filter(|source| !known.contains_key(source.name.as_str())).collect();
+    known.extend(catalogs(topology, root, &unknown).await);
     let mut findings = Vec::new();
     let mut unread: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for connector in sources {
-        match &catalogs[connector.name.as_str()] {
+        match &known[connector.name.as_str()] {
             Ok(catalog) => {
                 let own = catalog.findings().into_iter().chain(schemas::outdated(connector, catalog, root));
                 findings.extend(own.map(|finding| DatabaseFinding::of(connector, finding)));
@@ -76,8 +86,8 @@ pub async fn diagnose(topology: &Topology, root: &Path) -> Vec<Check> {
 }
 
 /// Adds the findings to a plan. One blocks it only if its connector has a step, so that other changes can still be applied.
-pub(crate) async fn check_plan(topology: &Topology, root: &Path, plan: &mut Plan) {
-    for finding in findings(topology, root, None).await {
+pub(crate) async fn check_plan(topology: &Topology, root: &Path, known: Catalogs, plan: &mut Plan) {
+    for finding in findings_of(topology, root, sources(topology, None), known).await {
         let about = format!("connector/{}", finding.connectors[0]);
         let start = format!("{about}/");
         match (finding.impact, plan.steps.iter().any(|step| step.id.starts_with(&start))) {

@@ -218,13 +218,16 @@ pub mod error {
 #[doc(hidden)]
 pub mod internal {
     pub use crate::backup::inventory::{SubjectInventory, applications, subjects};
+    pub use crate::client::cluster::shared::retain_existing_topics;
+    pub use crate::client::join::join_all;
     pub use crate::engine::apply::apply_admitted;
     pub use crate::engine::apply::queue::Admission;
+    pub use crate::engine::observe::for_one_plan;
     pub use crate::engine::plan::stakes::unreviewed_losses;
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
     pub use crate::resource::acl::authorization::{Authorization, overrides};
-    pub use crate::resource::connector::catalog::{Catalogs, read_catalogs};
+    pub use crate::resource::connector::catalog::{Catalogs, read_catalogs, take_observed_catalogs};
     pub use crate::resource::connector::risk::{LOST_DELETIONS, captures_changes};
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};
     pub use crate::resource::connector::snapshot::model::{SnapshotFailure, StaleTables, TableSnapshot};

@@ -6,6 +6,7 @@
 pub(crate) mod connection;
 pub(crate) mod target;
 pub(crate) mod poll;
+pub(crate) mod join;
 pub(crate) mod cluster;
 pub(crate) mod log;
 pub(crate) mod registry;

@@ -2,7 +2,7 @@
 
 use provision::claims::{Claimed, Deletion};
 use provision::desired::DesiredEnvironment;
-use provision::internal::Selection;
+use provision::internal::{Selection, for_one_plan, take_observed_catalogs};
 use provision::plan::{Change, Notice};
 use provision::{Connection, Desired, Observed, Plan};
 use topology::platform::Platform;
@@ -55,8 +55,16 @@ pub(super) async fn observe_and_plan(
     connection: &Connection,
 ) -> Result<(Plan, Observed, state::RefusalMarks, Option<Selection>), provision::Error> {
     let PlanRequest { topology, environment, .. } = *request;
-    let connection = &*partial::connection(request, desired, connection);
-    let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
+    let connection = &for_one_plan(&partial::connection(request, desired, connection));
+    let destroys = desired
+        .claimant
+        .as_ref()
+        .and_then(|claimant| claimant.deletion.as_ref())
+        .is_some_and(|deletion| deletion.everything);
+    // The records are fetched later, so that they do not use up the fetch quota that the ownership records need.
+    let tails =
+        async { Ok(if destroys { None } else { Some(Box::pin(encoding::locate(topology, connection)).await) }) };
+    let ((observed, claims), tails) = tokio::try_join!(provision::observe_with_claims(connection, desired), tails)?;
     let (mut aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
     let selection = (!request.selectors.is_empty())
         .then(|| Selection::new(&request.selectors, topology, desired, (&observed, &claims)));
@@ -68,7 +76,7 @@ pub(super) async fn observe_and_plan(
     Box::pin(provision::validate(connection, &mut plan)).await?;
     plan.notices.retain(|notice| !offers_declared_group(topology, notice));
     let mut marks = state::RefusalMarks::default();
-    if !plan.destroys {
+    if let Some(tails) = tails {
         let notices;
         (notices, marks) = state::outdated(request, &observed, connection).await;
         plan.notices.extend(notices);
@@ -83,9 +91,10 @@ pub(super) async fn observe_and_plan(
         plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
         Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
         let pinned = key_versions::check(topology, &observed, connection, &mut plan)?;
-        Box::pin(encoding::check(topology, (&observed, &pinned), connection, &mut plan)).await;
+        Box::pin(encoding::check(topology, (&observed, &pinned, tails), connection, &mut plan)).await;
         if !observed.connect.targets.is_empty() {
-            Box::pin(databases::check_plan(topology, request.root, &mut plan)).await;
+            Box::pin(databases::check_plan(topology, request.root, take_observed_catalogs(connection), &mut plan))
+                .await;
         }
     }
     let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);

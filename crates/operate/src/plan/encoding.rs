@@ -10,8 +10,8 @@ pub(crate) mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
-use std::time::Instant;
 
+use provision::internal::retain_existing_topics;
 use provision::log::LogClient;
 use provision::plan::{Change, Notice};
 use provision::registry::Client;
@@ -21,7 +21,7 @@ use topology::compatibility::{ENCODING_CHANGED, allows_encoding_change};
 use topology::ir::{Payload, Service, Side, Topic};
 
 use self::comparison::{EncodingChange, EncodingComparison};
-use self::recent::{Depth, RecentRecords, RecordOutline};
+use self::recent::{Depth, RecentRecords, RecordOutline, TopicTails};
 use super::key_versions::PinnedIds;
 use super::read::blocking;
 use crate::context::key_subject::KeySubject;
@@ -35,26 +35,32 @@ struct Candidate<'t> {
     source: &'t str,
 }
 
+/// Finds the last records of the topics that [`check`] may need. Runs beside the observation that opens the connection.
+pub(super) async fn locate(topology: &Topology, connection: &Connection) -> TopicTails {
+    let topics: BTreeSet<&str> = decided_sides(topology).into_iter().flat_map(|(topic, _)| names(topic)).collect();
+    let mut topics = topics.into_iter().map(str::to_owned).collect();
+    retain_existing_topics(connection, &mut topics).await;
+    TopicTails::locate(LogClient::new(connection), &topics, Depth::SHALLOW).await
+}
+
 pub(super) async fn check(
     topology: &Topology,
-    (observed, pinned): (&Observed, &PinnedIds),
+    (observed, pinned, mut tails): (&Observed, &PinnedIds, TopicTails),
     connection: &Connection,
     plan: &mut Plan,
 ) {
     let mut candidates = candidates(topology, observed, plan);
-    let log = LogClient::new(connection);
-    let started_at = Instant::now();
-    let shallow = recent::read(&log, sources(&candidates), Depth::SHALLOW).await;
+    let shallow = tails.read(sources(&candidates)).await;
     if shallow.is_empty() {
         return;
     }
-    if started_at.elapsed() >= recent::READ_TIMEOUT {
+    if tails.has_timed_out() {
         let unread = shallow.iter().filter(|(_, records)| records.is_empty());
         plan.notices.push(Notice::encodings_not_checked(unread.map(|(topic, _)| topic.clone()).collect()));
     }
     let comparison = comparison(topology, (observed, pinned), connection, plan);
     blocking(|| candidates.retain(|candidate| candidate.is_doubtful(&comparison, &shallow)));
-    let full = recent::read(&log, sources(&candidates), Depth::FULL).await;
+    let full = recent::read(&tails.client, sources(&candidates), Depth::FULL).await;
     let risks = candidates.into_iter().filter_map(|candidate| {
         let records = full.get(candidate.source)?;
         let records = if records.is_empty() { shallow.get(candidate.source)? } else { records };
@@ -73,14 +79,27 @@ pub(super) async fn check(
     }
 }
 
-/// The sides whose encoding the manifest decides, unless the plan already has a problem with them.
+/// The decided sides of existing topics, unless the plan already has a problem with them.
 fn candidates<'t>(topology: &'t Topology, observed: &Observed, plan: &Plan) -> Vec<Candidate<'t>> {
-    let written: BTreeSet<_> = topology.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
     let refused: BTreeSet<&str> = plan.problems.iter().map(|problem| problem.about.as_str()).collect();
+    let found = decided_sides(topology).into_iter().filter_map(|(topic, side)| {
+        let source = names(topic).find(|name| observed.topics.contains_key(*name))?;
+        let is_refused = refused.contains(format!("topic/{}/{}", topic.name, side.as_str()).as_str());
+        (!is_refused).then_some(Candidate { topic, side, source })
+    });
+    found.collect()
+}
+
+/// The name of a topic, and then its name before a rename.
+fn names(topic: &Topic) -> impl Iterator<Item = &str> {
+    [topic.name.as_str()].into_iter().chain(topic.was.as_ref().map(|was| was.value.as_str()))
+}
+
+/// The sides whose encoding the manifest decides.
+fn decided_sides(topology: &Topology) -> Vec<(&Topic, Side)> {
+    let written: BTreeSet<_> = topology.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
     let mut found = Vec::new();
     for (id, topic) in topology.topics().filter(|(_, topic)| topic.exists) {
-        let mut names = [topic.name.as_str()].into_iter().chain(topic.was.as_ref().map(|was| was.value.as_str()));
-        let Some(source) = names.find(|name| observed.topics.contains_key(*name)) else { continue };
         for side in [Side::Key, Side::Value] {
             // A reader needs the pinned id too, if it partitions other records like those of this topic.
             let is_pinned = side == Side::Key && topology.key_version(topic).is_some();
@@ -89,8 +108,8 @@ fn candidates<'t>(topology: &'t Topology, observed: &Observed, plan: &Plan) -> V
                 Payload::Nothing => side == Side::Key && written.contains(&id),
                 _ => topic.external.is_none() || written.contains(&id) || is_pinned,
             };
-            if is_decided && !refused.contains(format!("topic/{}/{}", topic.name, side.as_str()).as_str()) {
-                found.push(Candidate { topic, side, source });
+            if is_decided {
+                found.push((topic, side));
             }
         }
     }

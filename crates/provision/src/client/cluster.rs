@@ -7,6 +7,7 @@
 
 pub(crate) mod errors;
 mod login;
+pub(crate) mod shared;
 #[cfg(feature = "tls")]
 pub(super) mod tunnel;
 pub(crate) mod broker;
@@ -26,15 +27,19 @@ use krafka::__private::network::BrokerConnection;
 use krafka::Kafka;
 use krafka::admin::AdminClient;
 use krafka::error::KrafkaError;
+use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use self::login::CERTIFICATE_RELOAD;
+use self::ownership_log::writer::LogWriter;
+use self::shared::SharedCluster;
 use super::connection::{Connection, Timeouts};
 use crate::model::error::Error;
 
 /// The `client.id`, which brokers use in their logs and for throttling.
 const CLIENT_ID: &str = "topology-provision";
 
+#[derive(Clone)]
 pub(crate) struct Cluster {
     pub(crate) kafka: Kafka,
     pub(crate) admin: Arc<AdminClient>,
@@ -43,11 +48,16 @@ pub(crate) struct Cluster {
     pub(crate) principal: String,
     /// Whether the principal depends on the brokers' rules for certificate subjects or token claims.
     pub(crate) may_be_mapped: bool,
+    /// The producer of the last [`Self::append`], if that has succeeded.
+    idle_writer: Arc<Mutex<Option<LogWriter>>>,
 }
 
 impl Cluster {
-    /// Connects and reads the metadata of every topic.
+    /// Connects and reads the metadata of every topic, unless the connection has a recent [`SharedCluster`].
     pub(crate) async fn connect(connection: &Connection) -> Result<Self, Error> {
+        if let Some(cluster) = SharedCluster::get(connection) {
+            return Ok(cluster);
+        }
         let timeouts = connection.timeouts;
         let principal = login::prepare(connection).await?;
         let credentials = connection.credentials();
@@ -62,13 +72,16 @@ impl Cluster {
         };
         let kafka = opened?;
         let admin = Arc::new(kafka.admin().default_api_timeout(timeouts.call));
-        Ok(Self {
+        let cluster = Self {
             kafka,
             admin,
             timeouts,
             principal,
             may_be_mapped: credentials.has_certificate() || credentials.has_token(),
-        })
+            idle_writer: Arc::default(),
+        };
+        SharedCluster::set(connection, &cluster);
+        Ok(cluster)
     }
 
     pub(crate) fn id(&self) -> String {

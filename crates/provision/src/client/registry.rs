@@ -2,11 +2,12 @@
 //! implement.
 //!
 //! Requests block the thread, because there are few of them and a blocking HTTP client is small. `observe` and `apply`
-//! run as many concurrently as the caller allows. A request that fails transiently is retried if that is safe.
+//! run several of them concurrently. A request that fails transiently is retried if that is safe.
 //! [`auth::Route`] chooses the proxy. This module makes no decisions.
 
 pub(crate) mod wire;
 pub(crate) mod transport;
+mod concurrency;
 mod ids;
 mod settings;
 #[cfg(test)]
@@ -15,6 +16,7 @@ mod tests;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use self::concurrency::MIN_CONCURRENCY;
 use self::transport::{Retry, Transport, joined};
 use self::wire::{Against, Listing, NewSchema, Refusal, Registration, SchemaVersion, Verdict};
 use super::connection::{Connection, RegistryEndpoint, Timeouts};
@@ -214,6 +216,17 @@ impl Client {
             move || request(&client)
         });
         Transport::concurrently(limit, bound.collect::<Vec<_>>()).await
+    }
+
+    /// Like [`Self::concurrently`] for requests that change nothing, with a limit that suits the registry's distance and load.
+    pub(crate) async fn read_each<R: Send + 'static>(
+        &self,
+        requests: impl IntoIterator<Item = impl FnOnce(&Self) -> R + Send + 'static>,
+    ) -> Vec<R> {
+        let limit = self.transport.limit.get();
+        let mut client = self.clone();
+        client.transport.is_burst = limit > MIN_CONCURRENCY;
+        client.concurrently(limit, requests).await
     }
 
     pub(crate) async fn blocking<R: Send + 'static>(&self, request: impl FnOnce(&Self) -> R + Send + 'static) -> R {

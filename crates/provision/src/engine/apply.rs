@@ -124,6 +124,7 @@ async fn run(
     if cluster.id() != plan.cluster_id {
         return Err(Error::OtherCluster { planned: plan.cluster_id.clone(), actual: cluster.id() });
     }
+    cluster.connect_ahead();
     let (mut updated, mut recorder, mut not_recorded) = (None, None, None);
     if let Some((invocation, admission)) = options.invocation
         && (plan.has_work() || revisions::update(plan, &invocation.manifest).is_some())

@@ -13,10 +13,12 @@ use topology::name::TopicName;
 
 use super::order;
 use crate::client::cluster::Cluster;
+use crate::client::cluster::shared::SharedCluster;
 use crate::client::connection::Connection;
 use crate::client::registry::Client;
 use crate::model::error::{Error, Reason};
 use crate::resource::Claimed;
+use crate::resource::connector::catalog::ObservedCatalogs;
 use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::{Claim, Claims};
 use crate::resource::replica::model::PlacedPartition;
@@ -45,6 +47,12 @@ pub async fn ownership_records(connection: &Connection) -> Result<Claims, Error>
         return Err(Error::ClaimsNotKnown { why: why.to_owned() });
     }
     Ok(claims)
+}
+
+/// A copy of a connection whose users share the brokers' connections, their metadata and the catalogs of databases. It does
+/// not see later changes, so it is only for computing one plan.
+pub fn for_one_plan(connection: &Connection) -> Connection {
+    connection.clone().with_extension(SharedCluster::new()).with_extension(ObservedCatalogs::default())
 }
 
 type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;

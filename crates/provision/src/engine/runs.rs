@@ -17,7 +17,8 @@ use self::lease::RecordPosition;
 use self::log::{RunLog, StoredRecord};
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
-use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, LogReader, now, read_denied};
+use crate::client::cluster::ownership_log::reader::LogReader;
+use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, now, read_denied};
 use crate::client::connection::Connection;
 use crate::model::error::Error;
 use crate::model::run::RunId;
@@ -83,20 +84,17 @@ impl Cluster {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
             return if is_hidden { Err(fail(read_denied())) } else { Ok(RunLog::default()) };
         }
-        let reader = self.log_reader().await.map_err(fail)?;
-        let run_log = reader.run_log();
-        reader.close().await;
-        Ok(run_log)
+        Ok(self.log_reader().await.map_err(fail)?.run_log())
     }
 }
 
-impl LogReader {
+impl LogReader<'_> {
     /// The run records that have been read so far.
     pub(super) fn run_log(&self) -> RunLog {
         let records = self.table().iter().map(|(key, entry)| StoredRecord {
             key: key.clone(),
             value: entry.value.clone(),
-            position: RecordPosition { offset: entry.offset, time: entry.timestamp_ms },
+            position: RecordPosition { offset: entry.offset, time: entry.timestamp.unwrap_or(-1) },
         });
         RunLog::new(records, now())
     }

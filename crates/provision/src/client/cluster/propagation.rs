@@ -10,6 +10,7 @@ use krafka::__private::protocol::MetadataTopicResponse;
 
 use super::topics::ConfigChanges;
 use super::{Cluster, broker};
+use crate::client::join::join_all;
 use crate::client::poll::Polling;
 use crate::model::config::same_value;
 
@@ -19,6 +20,8 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The maximum number of topics in one Metadata request.
 const TOPICS_PER_REQUEST: usize = 2_000;
+/// The maximum number of such requests at a time.
+const CONCURRENT_BROKERS: usize = 8;
 
 impl Cluster {
     /// Waits until every live broker knows leaders for the given number of partitions of each topic. Returns the topics
@@ -49,50 +52,54 @@ impl Cluster {
     }
 
     async fn is_altered_everywhere(&self, topic: &str, changes: &ConfigChanges<'_>) -> bool {
-        let pool = krafka::__private::kafka_pool(&self.kafka);
-        for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
-            let Ok(connection) = pool.get_connection(broker.address()).await else {
-                continue;
-            };
-            let Ok(Some(overrides)) = broker::overrides(&connection, topic).await else {
-                return false;
-            };
-            let is_applied = |key: &str, value: Option<&str>| match (overrides.get(key), value) {
-                (Some(known), Some(after)) => same_value(key, known, after),
-                (known, after) => known.is_none() && after.is_none(),
-            };
-            if !changes.iter().all(|(key, value)| is_applied(key, *value)) {
-                return false;
-            }
-        }
-        true
+        let brokers = krafka::__private::kafka_metadata(&self.kafka).brokers();
+        let checks = brokers.iter().map(|broker| self.is_altered_at(broker.address(), topic, changes)).collect();
+        !join_all(checks).await.contains(&false)
+    }
+
+    async fn is_altered_at(&self, address: &str, topic: &str, changes: &ConfigChanges<'_>) -> bool {
+        let Ok(connection) = krafka::__private::kafka_pool(&self.kafka).get_connection(address).await else {
+            return true;
+        };
+        let Ok(Some(overrides)) = broker::overrides(&connection, topic).await else {
+            return false;
+        };
+        changes.iter().all(|(key, value)| match (overrides.get(*key), value) {
+            (Some(known), Some(after)) => same_value(key, known, after),
+            (known, after) => known.is_none() && after.is_none(),
+        })
     }
 
     async fn not_usable(&self, topics: &BTreeMap<String, u32>) -> BTreeMap<String, u32> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
-        let pool = krafka::__private::kafka_pool(&self.kafka);
         // A broker that is down stays in the metadata until its session times out, and is skipped until then.
         if tokio::time::timeout(self.call_timeout(), metadata.refresh_for_topics(Some(&[]))).await.is_err() {
             return topics.clone();
         }
+        let brokers = metadata.brokers();
         let mut missing = BTreeMap::new();
-        for broker in metadata.brokers() {
-            let Ok(connection) = pool.get_connection(broker.address()).await else {
-                continue;
-            };
-            let names: Vec<&str> = topics.keys().map(String::as_str).collect();
-            for names in names.chunks(TOPICS_PER_REQUEST) {
-                let known = broker::metadata(&connection, names.to_vec())
-                    .await
-                    .map(|response| response.topics)
-                    .unwrap_or_default();
-                let known: BTreeMap<&str, &MetadataTopicResponse> =
-                    known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect();
-                for name in names {
-                    let wanted = topics[*name];
-                    if !known.get(name).is_some_and(|topic| is_usable(topic, wanted)) {
-                        missing.insert((*name).to_owned(), wanted);
-                    }
+        for brokers in brokers.chunks(CONCURRENT_BROKERS) {
+            let checks = brokers.iter().map(|broker| self.not_usable_at(broker.address(), topics)).collect();
+            missing.extend(join_all(checks).await.into_iter().flatten());
+        }
+        missing
+    }
+
+    async fn not_usable_at(&self, address: &str, topics: &BTreeMap<String, u32>) -> BTreeMap<String, u32> {
+        let mut missing = BTreeMap::new();
+        let Ok(connection) = krafka::__private::kafka_pool(&self.kafka).get_connection(address).await else {
+            return missing;
+        };
+        let names: Vec<&str> = topics.keys().map(String::as_str).collect();
+        for names in names.chunks(TOPICS_PER_REQUEST) {
+            let known =
+                broker::metadata(&connection, names.to_vec()).await.map(|response| response.topics).unwrap_or_default();
+            let known: BTreeMap<&str, &MetadataTopicResponse> =
+                known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect();
+            for name in names {
+                let wanted = topics[*name];
+                if !known.get(name).is_some_and(|topic| is_usable(topic, wanted)) {
+                    missing.insert((*name).to_owned(), wanted);
                 }
             }
         }

@@ -170,6 +170,11 @@ impl LogClient {
         requests::fetch(&broker, positions, FetchLimits { visibility, max_bytes, timeout: FETCH_TIMEOUT }).await
     }
 
+    /// Opens the connection that [`Self::fetch`] will use. That call reports any failure.
+    pub async fn prepare_fetch(&self, leader: i32) {
+        drop(self.leader(leader, Purpose::Fetch).await);
+    }
+
     /// Asks the bootstrap servers, and then the other known brokers.
     async fn any_metadata(&self, topics: &[String]) -> Result<MetadataResponse, LogError> {
         let known = self.brokers().addresses.values().cloned().collect();

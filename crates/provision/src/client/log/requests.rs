@@ -108,7 +108,7 @@ impl OffsetQuery {
     }
 }
 
-pub(super) fn unanswered<T>() -> Result<T, LogError> {
+pub(crate) fn unanswered<T>() -> Result<T, LogError> {
     Err(LogError::Unavailable("the broker returned no result".to_owned()))
 }
 

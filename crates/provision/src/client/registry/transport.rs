@@ -14,6 +14,7 @@ use tokio::task::{JoinError, JoinSet};
 use ureq::Agent;
 use ureq::http::Response;
 
+use super::concurrency::{ConcurrencyLimit, MAX_CONCURRENCY};
 use super::wire::Refusal;
 use crate::client::connection::{RegistryEndpoint, Timeouts};
 use crate::model::error::{Error, Reason};
@@ -30,8 +31,8 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// The delay after HTTP 429 without a `Retry-After` header.
 const DEFAULT_RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// The size of the connection pool, which equals the maximum number of concurrent requests.
-const MAX_IDLE_CONNECTIONS: usize = 64;
+/// The size of each of the two buffers of a connection, which must fit the headers of a message.
+const BUFFER_BYTES: usize = 64 * 1024;
 
 #[derive(Clone)]
 pub(crate) struct Transport {
@@ -41,6 +42,9 @@ pub(crate) struct Transport {
     pub(crate) timeout: Duration,
     /// The media type of request bodies.
     pub(crate) content_type: &'static str,
+    pub(super) limit: Arc<ConcurrencyLimit>,
+    /// Whether this clone sends more concurrent reads than every server is expected to accept.
+    pub(super) is_burst: bool,
 }
 
 impl std::fmt::Debug for Transport {
@@ -82,8 +86,10 @@ impl Transport {
                 // A registry responds to a write only after Kafka acknowledges it, which takes seconds after startup.
                 .timeout_recv_response(Some(call))
                 .timeout_global(Some(call))
-                .max_idle_connections(MAX_IDLE_CONNECTIONS)
-                .max_idle_connections_per_host(MAX_IDLE_CONNECTIONS)
+                .max_idle_connections(MAX_CONCURRENCY)
+                .max_idle_connections_per_host(MAX_CONCURRENCY)
+                .input_buffer_size(BUFFER_BYTES)
+                .output_buffer_size(BUFFER_BYTES)
                 .user_agent("topology-provision")
         };
         let http = Arc::new(HttpClient::new(&endpoint.url, credentials, config));
@@ -94,7 +100,15 @@ impl Transport {
             (None, None) => None,
         };
         let content_type = "application/vnd.schemaregistry.v1+json";
-        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, timeout: call, content_type })
+        Ok(Self {
+            http,
+            url: endpoint.url.as_str().into(),
+            authorization,
+            timeout: call,
+            content_type,
+            limit: Arc::default(),
+            is_burst: false,
+        })
     }
 
     /// Runs blocking requests on `limit` threads at most, and returns their results in order.
@@ -140,8 +154,17 @@ impl Transport {
     /// Returns the response body. Transient failures are retried with exponential backoff. Retries that the registry
     /// requests with a delay continue until the timeout.
     pub(crate) fn text(&self, method: &str, path: &str, body: Option<&Value>, retry: Retry) -> Result<String, Refusal> {
-        let deadline = Instant::now() + self.timeout;
         let body = body.map(Value::to_string);
+        if self.is_burst && !self.limit.is_overloaded() {
+            match self.once(method, path, body.as_deref()) {
+                (Err(refusal), delay) if self.limit.backs_off(&refusal) => {
+                    thread::sleep(delay.unwrap_or(RETRY_BACKOFF).min(self.timeout));
+                }
+                (response, _) => return response,
+            }
+        }
+        let _permit = self.is_burst.then(|| self.limit.acquire());
+        let deadline = Instant::now() + self.timeout;
         let mut attempt = 1;
         loop {
             let (response, requested_delay) = self.once(method, path, body.as_deref());
@@ -178,8 +201,10 @@ impl Transport {
             Ok(request) => request,
             Err(error) => return (Err(unsendable(&error.to_string())), None),
         };
+        let sent_at = Instant::now();
         match agent.run(request) {
             Ok(response) => {
+                self.limit.record_response(sent_at.elapsed());
                 let delay = retry_after(&response);
                 (read(response, &self.http), delay)
             }

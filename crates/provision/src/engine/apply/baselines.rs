@@ -15,8 +15,6 @@ use crate::resource::journal::{Event, Journal};
 use crate::resource::ownership::baseline::{Baseline, entry, fingerprint};
 use crate::resource::step::Step;
 
-const CONCURRENCY: usize = 8;
-
 /// The baselines that were read before the first step, for the resources that had none.
 pub(crate) struct BaselineWriter<'a>(BTreeMap<&'a Claimed, Baseline>);
 
@@ -119,6 +117,6 @@ async fn find_versions(registry: &Client, journal: &mut Journal<'_>) {
             requests.push(move |client: &Client| (id, client.version_with_id(&subject, id).ok().flatten()));
         }
     }
-    let found = registry.concurrently(CONCURRENCY, requests).await;
+    let found = registry.read_each(requests).await;
     journal.registered.extend(steps.into_iter().zip(found));
 }

@@ -10,7 +10,8 @@ use tokio::time::Instant;
 use super::queue::Admission;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
-use crate::client::cluster::ownership_log::{LogEntry, LogWriter, is_unauthorized};
+use crate::client::cluster::ownership_log::writer::LogWriter;
+use crate::client::cluster::ownership_log::{LogEntry, is_unauthorized};
 use crate::client::poll::Polling;
 use crate::engine::runs::lease::{Contender, Lease, contenders};
 use crate::engine::runs::log::{Key, RunLog, to_bytes};
@@ -115,7 +116,6 @@ impl LeaseGuard {
             }
             reader.poll().await.map_err(read_failed)?;
         };
-        reader.close().await;
         if self.until.is_expired() { Err(LeaseLost.into()) } else { Ok(run_log) }
     }
 

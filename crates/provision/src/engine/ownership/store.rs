@@ -1,7 +1,7 @@
 //! Reads and writes ownership records, and reads unfinished runs.
 //!
-//! Most of the ownership topic's bytes are the steps of finished runs, which a plan does not need. They are dropped as
-//! soon as the end of their run is read.
+//! Most of the ownership topic's bytes are the steps of finished runs, which a plan does not need. Steps are skipped,
+//! and the topic is read again if the manifest turns out to have an unfinished run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,8 @@ use bytes::Bytes;
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
-use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, ConsumerRecord, is_unauthorized, now};
+use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, is_unauthorized, now};
+use crate::client::log::LogRecord;
 use crate::engine::runs::lease::RecordPosition;
 use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
@@ -39,10 +40,23 @@ impl Cluster {
             let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
             return Ok(Claims { log, ..Claims::default() });
         }
-        let mut table = ClaimTable::default();
-        match self.scan(|records| records.iter().for_each(|record| table.add(record))).await {
-            Ok(consumer) => {
-                drop(consumer.close().await);
+        let claims = self.read_claims(ClaimTable::default(), manifest, extension).await?;
+        if claims.unfinished.is_empty() {
+            return Ok(claims);
+        }
+        drop(claims);
+        self.read_claims(ClaimTable { stores_steps: true, ..ClaimTable::default() }, manifest, extension).await
+    }
+
+    async fn read_claims(
+        &self,
+        mut table: ClaimTable,
+        manifest: &str,
+        extension: &mut ObservedExtension,
+    ) -> Result<Claims, Error> {
+        let scanned = self.scan(&mut |record| table.add(record)).await;
+        match scanned {
+            Ok(()) => {
                 extension.baselines = std::mem::take(&mut table.baselines);
                 Ok(table.into_claims(manifest, extension))
             }
@@ -78,12 +92,14 @@ struct ClaimTable {
     external: BTreeMap<Vec<u8>, ExternalUse>,
     baselines: Baselines,
     runs: BTreeMap<Key, StoredRecord>,
+    /// Whether the steps of each run are stored until its end is read.
+    stores_steps: bool,
 }
 
 impl ClaimTable {
-    pub(crate) fn add(&mut self, record: &ConsumerRecord) {
-        let Some(key) = record.key.as_deref() else { return };
-        if self.baselines.ingest(key, record.value.as_deref()) {
+    pub(crate) fn add(&mut self, record: &LogRecord<'_>) {
+        let Some(key) = record.key() else { return };
+        if self.baselines.ingest(key, record.value()) {
             return;
         }
         if let Ok(run_key) = serde_json::from_slice(key) {
@@ -91,7 +107,7 @@ impl ClaimTable {
         }
         self.later.remove(key);
         self.external.remove(key);
-        match record.value.as_deref().map(|value| (ClaimRecord::read(key, value), value)) {
+        match record.value().map(|value| (ClaimRecord::read(key, value), value)) {
             Some((ClaimRecord::Claim(claimed, claim), _)) => {
                 self.damaged.remove(&claimed);
                 self.claims.insert(claimed, claim);
@@ -126,13 +142,18 @@ impl ClaimTable {
         Claims { log: ClaimLog::Told(self.claims), damaged: self.damaged, external, ..runs }
     }
 
-    fn add_run(&mut self, key: Key, written: &[u8], record: &ConsumerRecord) {
-        let Some(value) = &record.value else { return drop(self.runs.remove(&key)) };
-        if let Key::RunEnd(ended) = &key {
+    fn add_run(&mut self, key: Key, written: &[u8], record: &LogRecord<'_>) {
+        let Some(value) = record.value() else { return drop(self.runs.remove(&key)) };
+        if !self.stores_steps && matches!(key, Key::Run(_, 1..)) {
+            return;
+        }
+        if self.stores_steps
+            && let Key::RunEnd(ended) = &key
+        {
             // The first entry stays, because its offset orders the runs.
             self.runs.retain(|key, _| !matches!(key, Key::Run(run, 1..) if run == ended));
         }
-        let position = RecordPosition { offset: record.offset, time: record.timestamp };
+        let position = RecordPosition { offset: record.offset, time: record.timestamp().unwrap_or(-1) };
         self.runs.insert(
             key,
             StoredRecord { key: Bytes::copy_from_slice(written), value: Bytes::copy_from_slice(value), position },

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use database::internal::{Catalog, Dialect, Source};
 use topology::ir::{ConfigPart, ConfigReference, ConfigText, DatabaseKind};
@@ -15,6 +16,23 @@ use crate::client::connection::Connection;
 pub type Catalogs = BTreeMap<String, Result<Catalog, String>>;
 
 type Config = BTreeMap<String, ConfigText>;
+
+/// An extension of a connection: the catalogs that a plan has read, so that its checks need not read them again.
+#[derive(Default)]
+pub(crate) struct ObservedCatalogs(Mutex<Catalogs>);
+
+impl ObservedCatalogs {
+    /// Stores catalogs if the connection has this extension, and returns the previous ones.
+    pub(crate) fn replace(connection: &Connection, catalogs: Catalogs) -> Catalogs {
+        let Some(Self(stored)) = connection.extension::<Self>() else { return Catalogs::new() };
+        std::mem::replace(&mut *stored.lock().unwrap_or_else(PoisonError::into_inner), catalogs)
+    }
+}
+
+/// The catalogs that were read through a connection from `for_one_plan`.
+pub fn take_observed_catalogs(connection: &Connection) -> Catalogs {
+    ObservedCatalogs::replace(connection, Catalogs::new())
+}
 
 /// Like [`read_catalogs`], with the directory and the variables of a connection.
 pub(crate) async fn read(connection: &Connection, sources: Vec<(&str, &Config)>) -> Catalogs {

@@ -14,7 +14,6 @@ use crate::model::error::{Error, Reason};
 use crate::resource::change::Change;
 use crate::resource::ownership::baseline::Baseline;
 
-const CONCURRENCY: usize = 8;
 pub(crate) const COMPATIBILITY: &str = "compatibility";
 const POLICY: &str = "compatibilityPolicy";
 const GROUP: &str = "compatibilityGroup";
@@ -38,7 +37,7 @@ impl Client {
         };
         let requests: Vec<_> =
             subjects.into_iter().map(|name| move |client: &Self| (client.subject_state(&name, level), name)).collect();
-        let responses = self.concurrently(CONCURRENCY, requests).await;
+        let responses = self.read_each(requests).await;
         let states = responses.into_iter().map(|(state, name)| match state {
             Ok(state) => Ok((name, Ok(state))),
             Err(Refusal { reason: Reason::Authorization(why), .. }) => Ok((name, Err(why))),

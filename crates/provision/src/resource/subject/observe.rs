@@ -22,8 +22,6 @@ use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaR
 use crate::model::error::{Error, Reason};
 use crate::resource::state::{Desired, Observed};
 
-const CONCURRENCY: usize = 8;
-
 /// The number of subjects that are queued at a time, each with a copy of its schema.
 const BATCH_SUBJECTS: usize = 500;
 
@@ -194,7 +192,7 @@ impl Client {
                     (query.subject, observed)
                 }
             });
-            let responses = self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await;
+            let responses = self.read_each(pending.collect::<Vec<_>>()).await;
             for (subject, observed) in responses {
                 let observed = match observed {
                     Ok(observed) => observed,
@@ -219,7 +217,7 @@ impl Client {
             }
         });
         let mut found = BTreeMap::new();
-        for (subject, seen) in self.concurrently(CONCURRENCY, pending).await {
+        for (subject, seen) in self.read_each(pending).await {
             let seen = seen.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?;
             found.insert(subject, seen);
         }

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
-use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, ConsumerRecord, LogEntry};
+use crate::client::cluster::ownership_log::{CLAIMS_TOPIC, LogEntry};
 use crate::client::connection::Connection;
+use crate::client::log::LogRecord;
 use crate::model::error::Error;
 
 const FORMAT: u32 = 1;
@@ -96,10 +97,9 @@ pub(super) async fn read_all(cluster: &Cluster) -> Result<BTreeMap<String, Sourc
     let mut sources = BTreeMap::new();
     // This run may have created the topic since it has read the metadata.
     if cluster.has_ownership_log() || !cluster.topic_ids(&[CLAIMS_TOPIC]).await.is_empty() {
-        let parse = |it: &ConsumerRecord| SourceRecord::parse(it.key.as_deref()?, it.value.as_deref()?);
-        let scanned = Box::pin(cluster.scan(|records| sources.extend(records.iter().filter_map(parse)))).await;
-        let consumer = scanned.map_err(|error| failed("return the state of the snapshots", error))?;
-        drop(consumer.close().await);
+        let parse = |it: &LogRecord<'_>| SourceRecord::parse(it.key()?, it.value()?);
+        let scanned = cluster.scan(&mut |record| sources.extend(parse(record))).await;
+        scanned.map_err(|error| failed("return the state of the snapshots", error))?;
     }
     Ok(sources)
 }

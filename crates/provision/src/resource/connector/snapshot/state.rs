@@ -94,7 +94,9 @@ pub(crate) async fn read(
         };
         (name.clone(), state)
     };
-    Ok(sources.into_iter().map(state).collect())
+    let states = sources.into_iter().map(state).collect();
+    catalog::ObservedCatalogs::replace(connection, catalogs);
+    Ok(states)
 }
 
 struct SourceFacts<'a> {

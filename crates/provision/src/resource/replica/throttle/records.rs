@@ -128,9 +128,7 @@ impl Cluster {
             return Ok(Throttles::default());
         }
         let reader = self.log_reader().await.map_err(|error| failed("return the record of its throttles", error))?;
-        let throttles = Throttles::read(reader.table().iter().map(|(key, entry)| (&key[..], &entry.value[..])));
-        reader.close().await;
-        Ok(throttles)
+        Ok(Throttles::read(reader.table().iter().map(|(key, entry)| (&key[..], &entry.value[..]))))
     }
 
     /// The observed topics that have a throttle of this program; empty if the throttle records cannot be read.

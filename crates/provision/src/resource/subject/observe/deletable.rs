@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::CONCURRENCY;
 use crate::client::registry::wire::{Listing, Refusal, SchemaVersion};
 use crate::client::registry::{Client, encode};
 use crate::model::error::{Error, Reason};
@@ -14,7 +13,7 @@ impl Client {
     pub(crate) async fn deletable(&self, subjects: Vec<String>) -> Result<DeletableSubjects, Error> {
         let pending = subjects.into_iter().map(|subject| move |client: &Self| (client.referrers(&subject), subject));
         let mut referrers = BTreeMap::new();
-        for (found, subject) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
+        for (found, subject) in self.read_each(pending.collect::<Vec<_>>()).await {
             let found = found.map_err(|refusal| self.error(&format!("list the references to `{subject}`"), refusal))?;
             referrers.insert(subject, found);
         }
@@ -50,7 +49,7 @@ impl Client {
         let pending = registry.subjects.keys().cloned().map(|subject| {
             move |client: &Self| client.latest(subject.as_str())?.map_or(Ok(None), |latest| client.earlier(latest))
         });
-        let responses = self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await;
+        let responses = self.read_each(pending.collect::<Vec<_>>()).await;
         for ((subject, seen), latest) in registry.subjects.iter_mut().zip(responses) {
             seen.earlier
                 .extend(latest.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{CONCURRENCY, SubjectQuery, registered};
+use super::{SubjectQuery, registered};
 use crate::client::registry::Client;
 use crate::client::registry::wire::Refusal;
 use crate::model::error::{Error, Reason};
@@ -53,7 +53,7 @@ impl Client {
         let unread = external.primitive_subjects().filter(|subject| !external.subjects.contains_key(*subject));
         let pending = unread.cloned().map(|subject| move |client: &Self| (client.latest(subject.as_str()), subject));
         let mut found = Vec::new();
-        for (latest, subject) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
+        for (latest, subject) in self.read_each(pending.collect::<Vec<_>>()).await {
             match latest {
                 Ok(Some(latest)) => {
                     found.push((subject, ObservedSubject { latest: Some(registered(latest)), ..Default::default() }));
