@@ -1,7 +1,7 @@
 //! The source files of a topology, and locations in them.
 
 use std::fmt;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use schema::Span;
 
@@ -28,9 +28,9 @@ pub struct Source {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileId(u32);
 
-/// All source files. The first is the manifest.
+/// All source files. The first is the manifest. Clones share the texts.
 #[derive(Clone, Debug, Default)]
-pub struct Sources(Vec<Source>);
+pub struct Sources(Vec<Arc<Source>>);
 
 /// A range in one of the [`Sources`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,20 +67,22 @@ impl Sources {
     /// After 4 billion files.
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>) -> FileId {
         let id = FileId(u32::try_from(self.0.len()).expect("a project has fewer than 2^32 files"));
-        self.0.push(Source {
+        let mut text: String = text.into();
+        text.shrink_to_fit();
+        self.0.push(Arc::new(Source {
             name: name.into(),
             path: None,
-            text: text.into(),
+            text,
             line_starts: OnceLock::new(),
             characters: OnceLock::new(),
-        });
+        }));
         id
     }
 
     /// Adds a file whose name in messages differs from its path relative to the manifest.
     pub(crate) fn add_at(&mut self, name: String, path: String, text: impl Into<String>) -> FileId {
         let id = self.add(name, text);
-        self.0[id.0 as usize].path = Some(path);
+        Arc::make_mut(&mut self.0[id.0 as usize]).path = Some(path);
         id
     }
 
@@ -98,7 +100,7 @@ impl Sources {
 
     /// Every file with its id.
     pub fn iter(&self) -> impl Iterator<Item = (FileId, &Source)> {
-        (0..).map(FileId).zip(&self.0)
+        (0..).map(FileId).zip(self.0.iter().map(Arc::as_ref))
     }
 
     /// The source text at a location; empty if the location is out of bounds.
@@ -109,7 +111,7 @@ impl Sources {
 
     /// Replaces a secret with asterisks, so that no excerpt shows it. Line numbers and byte offsets are preserved.
     pub(crate) fn conceal(&mut self, location: Location) {
-        let source = &mut self.0[location.file.0 as usize];
+        let source = Arc::make_mut(&mut self.0[location.file.0 as usize]);
         let hidden: String = self::hidden(source.text.get(location.span.range()).unwrap_or_default());
         if !hidden.is_empty() {
             source.text.replace_range(location.span.range(), &hidden);

@@ -200,6 +200,9 @@ async fn observe_removed(
     claims: &mut Claims,
 ) -> Result<(), Error> {
     let resources: Vec<&Claimed> = claims.log.removed(desired).map(|(claimed, _)| claimed).collect();
+    if resources.is_empty() {
+        return Ok(());
+    }
     order::observe_kinds_of(cluster, &resources, observed).await?;
     let lacks_id = |(claimed, claim): (&Claimed, &Claim)| match claimed {
         Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use super::compatibility::FieldIndex;
-use super::tree::Tree;
+use super::tree::{StoredTree, Tree};
 use super::versions::Versions;
 use crate::json::{Json, Text};
 
@@ -34,7 +34,7 @@ pub struct Schemas {
     /// One entry for each input file; `None` where the file has no usable root.
     pub(super) roots: Vec<Option<Type>>,
     /// The JSON of each file, which retains what the types omit: custom attributes and the original notation.
-    pub(super) trees: Vec<Option<Tree>>,
+    pub(super) trees: Vec<StoredTree>,
     /// The location of the JSON object that defines each type.
     pub(super) definitions: Vec<Place>,
     /// The records that stand for an unnamed root.
@@ -202,7 +202,7 @@ impl Schemas {
 
     /// The JSON of the file at this index, or `None` after a syntax error.
     pub(super) fn tree(&self, file: usize) -> Option<&Tree> {
-        self.trees.get(file)?.as_ref()
+        self.trees.get(file)?.get()
     }
 
     /// The location of the JSON object that defines a type.

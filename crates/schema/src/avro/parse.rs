@@ -23,13 +23,14 @@ mod default;
 mod finite;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
 use copies::Copies;
 use strictness::JavaRejects;
 pub(super) use strictness::Validation;
 
 use super::model::{FullName, NamedType, Place, Schemas, Type, TypeId};
-use super::tree::{Duplicates, Notation, Tree, read_tree};
+use super::tree::{Duplicates, Notation, StoredTree, Tree, read_tree};
 use super::versions::{Pins, Versions};
 use crate::json::{Json, JsonError, Text};
 use crate::{Finding, Severity, Span};
@@ -64,12 +65,16 @@ pub fn parse(files: &[File<'_>]) -> Parsed {
 /// As [`parse()`], for files that have explicit references or versions.
 pub fn parse_pinned(files: &[File<'_>], pins: &Pins) -> Parsed {
     let mut findings = Vec::new();
+    let texts: Vec<Arc<str>> = files.iter().map(|file| file.text.into()).collect();
     let read = |(position, file): (usize, &File<'_>)| {
         let notation = (Notation::of_path(file.name), Duplicates::Rejected);
-        read_tree((position, file.name), &file.text.into(), notation, &mut findings)
+        read_tree((position, file.name), &texts[position], notation, &mut findings)
     };
     let trees: Vec<Option<Tree>> = files.iter().enumerate().map(read).collect();
-    let linked = link(trees, (&first_positions(files), pins), Validation::Project, findings);
+    let mut linked = link(trees, (&first_positions(files), pins), Validation::Project, findings);
+    for ((stored, file), text) in linked.schemas.trees.iter_mut().zip(files).zip(texts) {
+        *stored = StoredTree::Unloaded { text, notation: Notation::of_path(file.name), tree: OnceLock::new() };
+    }
     Parsed { schemas: linked.schemas, findings: linked.findings }
 }
 
@@ -109,7 +114,7 @@ pub(super) fn link(
         parser.merge_copies(&mut roots);
     }
     let mut linked = parser.finish(roots, distinct);
-    linked.schemas.trees = trees;
+    linked.schemas.trees = trees.into_iter().map(StoredTree::Loaded).collect();
     linked
 }
 

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 
 use super::NamedType;
 use super::model::{Field, FullName, NamedKind, Schemas, Type, TypeId};
+use super::tree::Tree;
 use crate::Span;
 use crate::json::{Json, JsonKind, write_quoted};
 
@@ -66,7 +67,18 @@ pub(super) fn write(
     style: Style,
     known: BTreeSet<TypeId>,
 ) -> String {
-    let mut writer = Writer { schemas, style, known, out: String::new(), work: Vec::with_capacity(64) };
+    // A plan serializes the root of every file once, so that does not store the file's tree.
+    let file = if let Type::Named(id) = schema { Some(schemas.definition_place(*id).file) } else { None };
+    let file = file.filter(|file| schemas.root(*file) == Some(schema));
+    let tree = file.and_then(|file| schemas.trees.get(file)?.read_again());
+    let mut writer = Writer {
+        schemas,
+        root_file: file.zip(tree.as_ref()),
+        style,
+        known,
+        out: String::new(),
+        work: Vec::with_capacity(64),
+    };
     writer.out.reserve(json.span.range().len());
     writer.work.push(Work::Type(schema, json, None));
     while let Some(work) = writer.work.pop() {
@@ -97,6 +109,8 @@ enum Work<'a> {
 
 struct Writer<'a> {
     schemas: &'a Schemas,
+    /// The index and the tree of a file that was read only for this writer.
+    root_file: Option<(usize, &'a Tree)>,
     style: Style,
     known: BTreeSet<TypeId>,
     out: String,
@@ -168,7 +182,9 @@ impl<'a> Writer<'a> {
 
     fn definition(&mut self, id: TypeId, namespace: Option<&str>) {
         let named = self.schemas.get(id);
-        let json = self.schemas.definition(id);
+        let place = self.schemas.definition_place(id);
+        let own = self.root_file.filter(|(file, _)| *file == place.file).and_then(|(_, tree)| tree.at(place.span));
+        let json = own.unwrap_or_else(|| self.schemas.definition(id));
         if let Some(root) = self.schemas.wrapped(id) {
             return self.work.push(Work::Type(root, json, None));
         }

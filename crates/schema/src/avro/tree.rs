@@ -3,7 +3,7 @@
 //! The later stages (`parse`, `text` and `compatibility`) see only this tree. A schema therefore means the same in
 //! every notation, and every finding has a span in the original source.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::idl;
 use super::parse::syntax_finding;
@@ -46,6 +46,35 @@ pub(super) struct Tree {
     /// The enclosing namespace of the items.
     pub(super) namespace: Option<String>,
     pub(super) notation: Notation,
+}
+
+/// The tree of a file, or the text from which it is read again. A tree takes six times the memory of its text, and most
+/// commands need few of a project's trees after linking.
+#[derive(Clone, Debug)]
+pub(super) enum StoredTree {
+    Loaded(Option<Tree>),
+    Unloaded { text: Arc<str>, notation: Notation, tree: OnceLock<Option<Tree>> },
+}
+
+impl StoredTree {
+    /// `None` after a syntax error.
+    pub(super) fn get(&self) -> Option<&Tree> {
+        match self {
+            Self::Loaded(tree) => tree.as_ref(),
+            Self::Unloaded { tree, .. } => tree.get_or_init(|| self.read_again()).as_ref(),
+        }
+    }
+
+    /// Reads the tree without storing it; `None` if it is already stored.
+    pub(super) fn read_again(&self) -> Option<Tree> {
+        match self {
+            // The findings were reported when the text was first read.
+            Self::Unloaded { text, notation, tree } if tree.get().is_none() => {
+                read_tree((0, ""), text, (*notation, Duplicates::Rejected), &mut Vec::new())
+            }
+            _ => None,
+        }
+    }
 }
 
 impl Tree {
