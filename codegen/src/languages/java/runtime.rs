@@ -33,6 +33,7 @@ fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
         [
             "AsyncSends.java",
             "Backoff.java",
+            "Backpressure.java",
             "CircuitBreaker.java",
             "ClientProperties.java",
             "ClusterWatch.java",

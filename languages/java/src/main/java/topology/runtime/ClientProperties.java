@@ -23,7 +23,9 @@ final class ClientProperties {
     private static final String SERVERS = "TOPOLOGY_BOOTSTRAP_SERVERS";
     private static final String ASSIGNOR = "partition.assignment.strategy";
     private static final List<String> CLASSIC_ONLY = List.of("session.timeout.ms", "heartbeat.interval.ms", ASSIGNOR);
-    private static final int BATCH_BYTES = 128 << 10;
+    private static final int MIN_BATCH_BYTES = 16 << 10;
+    private static final int MAX_BATCH_BYTES = 128 << 10;
+    private static final long BUFFER_BYTES = 32 << 20;
 
     /** A property that accepts only the values of a pattern. */
     private record Fixed(String names, String values, String reason) {}
@@ -58,6 +60,9 @@ final class ClientProperties {
         common.put("bootstrap.servers", servers);
         // New partitions are discovered after this time; the default is 5 minutes.
         common.put("metadata.max.age.ms", "5000");
+        // The operating system sizes the TCP windows. The default of 64 KiB allows 1.6 MB/s at a round trip of 40 ms.
+        common.put("receive.buffer.bytes", "-1");
+        common.put("send.buffer.bytes", "-1");
         common.putAll(Security.properties(variables, overrides));
         String rejoin = variables.take("TOPOLOGY_REJOIN_WITHIN");
         rejoinWithin = rejoin == null ? null : Variables.duration(rejoin);
@@ -96,19 +101,21 @@ final class ClientProperties {
         return with(own, AdminClientConfig.configNames());
     }
 
-    /** The properties of a producer whose topics have these {@code max.message.bytes}. */
-    Map<String, Object> producer(Collection<Integer> limits, Map<String, Object> own) {
+    /** The properties of a producer whose topics have these {@code max.message.bytes}, and this many partitions in all. */
+    Map<String, Object> producer(Collection<Integer> limits, long partitions, Map<String, Object> own) {
         int largest = limits.stream().max(Integer::compare).orElse(Topic.DEFAULT_MAX_MESSAGE_BYTES);
         Map<String, Object> properties = new HashMap<>();
         properties.put("enable.idempotence", "true");
         properties.put("acks", "all");
         properties.put("linger.ms", "5");
         properties.put("compression.type", "lz4");
+        // A batch takes its full size from the buffer, and each partition needs one that fills and one in flight.
+        long share = BUFFER_BYTES / 2 / Math.max(partitions, 1);
+        int batch = (int) Math.min(Math.max(share, MIN_BATCH_BYTES), MAX_BATCH_BYTES);
         // A broker rejects a whole batch that exceeds its topic's limit.
-        properties.put(
-                "batch.size", limits.stream().reduce(BATCH_BYTES, Math::min).toString());
+        properties.put("batch.size", limits.stream().reduce(batch, Math::min).toString());
         properties.put("max.request.size", Integer.toString(largest));
-        properties.put("buffer.memory", Long.toString(Math.max(32L << 20, 2L * largest)));
+        properties.put("buffer.memory", Long.toString(Math.max(BUFFER_BYTES, 2L * largest)));
         properties.putAll(own);
         return with(properties, ProducerConfig.configNames());
     }

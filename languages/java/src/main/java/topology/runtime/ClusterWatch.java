@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -23,6 +24,7 @@ import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
@@ -36,11 +38,18 @@ final class ClusterWatch implements AutoCloseable {
         /** The current id of each topic. Clusters before Kafka 2.8 have none. */
         final Map<String, Uuid> topicIds = new ConcurrentHashMap<>();
 
+        /** The partitions of each topic, with their leaders. */
+        final Map<String, List<TopicPartitionInfo>> partitions = new ConcurrentHashMap<>();
+
         volatile String clusterId = "";
         /** The partitions whose ends are wanted. */
         volatile Set<TopicPartition> assigned = Set.of();
 
         volatile Map<TopicPartition, Long> ends = Map.of();
+
+        Stream<TopicPartitionInfo> partitionsOf(Collection<String> topics) {
+            return topics.stream().flatMap(topic -> partitions.get(topic).stream());
+        }
     }
 
     final View view = new View();
@@ -105,6 +114,7 @@ final class ClusterWatch implements AutoCloseable {
             for (var described :
                     admin.describeTopics(topics, options).topicNameValues().entrySet()) {
                 topic = described.getKey();
+                view.partitions.put(topic, described.getValue().get().partitions());
                 Uuid id = described.getValue().get().topicId();
                 if (id != null && seen.add(id)) {
                     view.topicIds.put(topic, id);

@@ -130,7 +130,7 @@ public final class Connection {
     /** A new map with the properties of an idempotent producer, whose records may be as large as these topics allow. */
     public Map<String, Object> producerProperties(Topic<?, ?>... topics) {
         return clients.producer(
-                Stream.of(topics).map(topic -> topic.maxMessageBytes).toList(), Map.of());
+                Stream.of(topics).map(topic -> topic.maxMessageBytes).toList(), 1, Map.of());
     }
 
     /**

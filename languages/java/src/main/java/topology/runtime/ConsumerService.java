@@ -149,6 +149,7 @@ public final class ConsumerService {
             // The output waits out an outage of any length.
             Map<String, Object> writing = connection.clients.producer(
                     pipeline.outputs.limits(),
+                    watch.view.partitionsOf(pipeline.outputs.names()).count(),
                     Map.of(
                             "client.id",
                             context.clientId(),
@@ -156,12 +157,13 @@ public final class ConsumerService {
                             Integer.MAX_VALUE,
                             "max.block.ms",
                             Integer.MAX_VALUE));
+            Map<String, Object> own = Backpressure.properties(watch.view.partitionsOf(pipeline.inputs.keySet()));
+            own.put("client.id", context.clientId());
             // The member sets every position itself, so that it notices records that were deleted before they were
             // read.
-            Map<String, Object> reading = connection.clients.consumer(
-                    connection.namespace.prefix() + group,
-                    connection.instance,
-                    Map.of("client.id", context.clientId(), "auto.offset.reset", "none", "max.poll.records", 2000));
+            own.put("auto.offset.reset", "none");
+            Map<String, Object> reading =
+                    connection.clients.consumer(connection.namespace.prefix() + group, connection.instance, own);
             Producer<byte[], byte[]> producer = pipeline.outputs.names().isEmpty()
                     ? null
                     : ClusterWatch.connect(

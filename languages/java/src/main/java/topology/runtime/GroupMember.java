@@ -174,11 +174,12 @@ final class GroupMember implements ConsumerRebalanceListener {
         position();
         long now = System.nanoTime();
         boolean isAnyPaused = false;
+        tasks.values().forEach(task -> task.settle(now));
+        Backpressure backpressure = new Backpressure(tasks.values(), cluster.ends);
         for (PartitionTask task : List.copyOf(tasks.values())) {
-            task.settle(now);
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
-            } else if (task.isFull() != task.isPaused) {
+            } else if (backpressure.pauses(task) != task.isPaused) {
                 setPaused(task, !task.isPaused);
             }
             isAnyPaused |= task.isPaused;

@@ -18,12 +18,6 @@ import org.apache.kafka.common.utils.Bytes;
 import org.jspecify.annotations.Nullable;
 
 final class PartitionTask {
-    /** The memory for records that are not settled, above which the partition is paused. */
-    private static final long MAX_BYTES = 2 << 20;
-
-    /** The same for all partitions together, so that the heap need not grow with their number. */
-    private static final long MAX_TOTAL_BYTES = 32 << 20;
-
     /** What the tasks of a service share. {@code byKey} exists if the service has {@code concurrency}. */
     record Resources(
             Pipeline pipeline,
@@ -39,7 +33,7 @@ final class PartitionTask {
     /** The output of the records before this offset is awaited one record at a time. */
     final long traceBefore;
     /** The partition's share of the memory, which limits a batch that waits for records. */
-    volatile long share = MAX_BYTES;
+    volatile long share = Backpressure.PARTITION_BYTES;
 
     private final Resources resources;
     private final boolean isByKey;
@@ -111,11 +105,12 @@ final class PartitionTask {
     }
 
     void shareMemoryAmong(int partitions) {
-        share = MAX_TOTAL_BYTES / partitions;
+        share = Backpressure.SHARED_BYTES / partitions;
     }
 
-    boolean isFull() {
-        return bytes >= Math.min(MAX_BYTES, share) && !queues.isCollecting();
+    /** The memory of the records that are not settled. */
+    long bytes() {
+        return bytes;
     }
 
     /** Whether an output has failed, or a worker has ended early, so that {@code next} cannot advance. */

@@ -158,6 +158,7 @@ public final class ProducerService {
             watch.start();
             Map<String, Object> properties = connection.clients.producer(
                     outputs.limits(),
+                    watch.view.partitionsOf(outputs.names()).count(),
                     Map.of("client.id", context.clientId(), "max.block.ms", Sender.MAX_BLOCK.toMillis()));
             Producer<byte[], byte[]> producer = ClusterWatch.connect(
                     context,
