@@ -11,6 +11,7 @@ mod batches;
 #[cfg(feature = "tls")]
 pub(crate) mod credentials;
 mod delivery;
+mod distance;
 mod failures;
 mod metrics;
 mod offsets;
@@ -38,6 +39,8 @@ const SCENARIOS: &[Scenario] = scenarios! {
     delivery::kills_lose_and_reorder_nothing_on_apache_kafka,
     delivery::kills_lose_and_reorder_nothing_on_the_embedded_cluster,
     delivery::sends_are_confirmed_only_once_they_are_written,
+    distance::distant_backlogs_are_fetched_once_and_block_no_other_partition,
+    distance::distant_brokers_get_a_refused_first_batch_before_the_second,
     failures::failures_are_retried_dead_lettered_and_counted,
     failures::stops_name_their_record_and_a_remedy_that_works,
     offsets::gaps_are_reported_and_an_emptied_partition_has_none,

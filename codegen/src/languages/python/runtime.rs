@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 59] = runtime_sources!(
+const SOURCES: [(&str, &str); 61] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -19,6 +19,7 @@ const SOURCES: [(&str, &str); 59] = runtime_sources!(
         "avro/model.py",
         "avro/read.py",
         "avro/write.py",
+        "backpressure.py",
         "batch.py",
         "channel.py",
         "cluster.py",
@@ -66,6 +67,7 @@ const SOURCES: [(&str, &str); 59] = runtime_sources!(
         "testing.py",
         "tokens.py",
         "topic.py",
+        "tuning.py",
         "values.py",
         "variables.py",
         "workers.py",

@@ -12,7 +12,7 @@ In reading order:
 * `renewal`, `cluster`, `sender`: writing records.
 * `delivery`, `first_batch`, `session`, `lifetime`, `channel`, `async_producer`, `producer`: producers.
 * `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
-* `offsets`, `gaps`, `fetch_watch`: parts of the group member.
+* `offsets`, `gaps`, `tuning`, `backpressure`, `fetch_watch`: parts of the group member.
 * `batch`, `deadline`, `handler_context`, `loop_sender`: parts of the workers.
 * `testing`: services without a cluster.
 """

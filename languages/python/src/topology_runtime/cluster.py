@@ -6,6 +6,7 @@ import math
 import struct
 import time
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
@@ -46,10 +47,18 @@ class Cluster:
         self._admins: ClientFactory[AdminClient] | None = None
         self._admin: AdminClient | None = None
         self.id: str | None = None
+        self.partitions: dict[str, list[int]] = {}
+        """The partitions of each topic at startup."""
+        self.brokers = 1
+        self.round_trip = 0.0
         self.topic_ids: dict[str, bytes] = {}
         """The newest id of each topic; empty if the brokers have no topic ids."""
         self._seen_ids: set[tuple[str, bytes]] = set()
         forks.protect(self)
+
+    def connect(self) -> None:
+        """Creates the client for metadata, which reports wrong properties before the service waits for anything."""
+        self._admin_client()
 
     def producer(self, properties: dict[str, Any]) -> Client:
         """Creates a producer. It follows renewed certificates as long as it is polled."""
@@ -128,18 +137,27 @@ class Cluster:
                 self._process.pause(pause)
         self._status.met("schemas")
 
-    def await_topics(self, topics: Sequence[str]) -> dict[str, list[int]]:
-        """Waits until all topics exist, and returns their partitions."""
+    def await_topics(self, topics: Sequence[str]) -> None:
+        """Waits until all topics exist, and notes their `partitions`."""
         self._status.waits("topics", "fetching topic metadata from the cluster", is_expected=True)
-        partitions: dict[str, list[int]] = {}
         for topic in topics:
             pauses = backoff()
             while isinstance(found := self._partitions(topic), str):
                 self._status.waits("topics", found)
                 self._process.pause(next(pauses))
-            partitions[topic] = found
+            self.partitions[topic] = found
         self._status.met("topics")
-        return partitions
+
+    def measure_round_trip(self) -> None:
+        """Sets `round_trip` to the shortest of three requests for the smallest topic, because the host may be busy."""
+        times = []
+        with suppress(KafkaException):
+            for topic in sorted(self.partitions, key=lambda it: len(self.partitions[it]))[:1] * 3:
+                since = time.monotonic()
+                self._admin_client().list_topics(topic, timeout=1)
+                times.append(time.monotonic() - since)
+        self.round_trip = min(times, default=0.0)
+        log.debug("a round trip to the brokers takes %.1f ms", self.round_trip * 1000)
 
     def await_topic_ids(self, topics: Sequence[str]) -> None:
         """Waits until `topic_ids` has all these topics."""
@@ -181,6 +199,7 @@ class Cluster:
             self._admin_client().poll(0)
             return f"no broker responded: {self._login_failure or reason_of(error)}"
         self._admin_client().poll(0)
+        self.brokers = max(len(metadata.brokers), 1)
         self.id, found = metadata.cluster_id, metadata.topics.get(topic)
         if found is not None and found.error is not None and found.error.code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
             return f"topic `{topic}` cannot be used: {found.error.str()}"

@@ -52,12 +52,16 @@ class _Consumer:
         process = self._process
         cluster = self._cluster
         processor = self._worker.processor
-        self._member = Member(process, self._service, cluster, self._worker)
-        if limits := processor.limits():
-            processor.sender = self._create_sender(limits)
+        limits = processor.limits()
+        cluster.connect()
         cluster.look_up(processor.inputs, is_required=False)
         cluster.look_up(processor.outputs, is_required=True)
-        self._member.join(cluster.await_topics([*processor.routes, *limits]))
+        cluster.await_topics([*processor.routes, *limits])
+        cluster.measure_round_trip()
+        self._member = Member(process, self._service, cluster, self._worker)
+        if limits:
+            processor.sender = self._create_sender(limits)
+        self._member.join()
         process.started()
         return self._work
 

@@ -12,8 +12,10 @@ from functools import partial
 from typing import Any
 
 import confluent_kafka
-from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, KafkaError, KafkaException, TopicPartition
 
+from . import tuning
+from .backpressure import Backpressure, set_paused
 from .batch import Chunk
 from .cluster import Cluster, reason_of
 from .errors import Halted
@@ -21,8 +23,8 @@ from .fetch_watch import FetchWatch
 from .gaps import Gaps
 from .logs import log
 from .message import Record
-from .offsets import Offsets
-from .partition import MAX_RECORDS, Partition
+from .offsets import Offsets, log_offsets
+from .partition import Partition
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
 from .progress import Progress
 from .service import ConsumerService
@@ -31,22 +33,23 @@ from .workers import Worker
 _POLL_TIMEOUT = 0.05
 _CHECK_INTERVAL = 0.1
 _LEAVE_TIMEOUT = 2.0
-_MAX_BUFFERED_BYTES = 4 << 20
-_FULL_TIMEOUT = 0.5
-"""How long full buffers may keep the consumer from polling. Pausing a partition discards its prefetched records."""
 
 
 class Member:
     def __init__(self, process: Process, service: ConsumerService, cluster: Cluster, worker: Worker) -> None:
+        """The cluster must know the topics and its round-trip time."""
         self._process, self._service, self._cluster, self._worker = process, service, cluster, worker
         self._progress = Progress(process)
         self._gaps = Gaps(process)
         self._fetch_watch = FetchWatch(process.status)
         self._topics = [*worker.processor.routes, *worker.processor.delays]
         self._offsets = Offsets(process, cluster)
-        self._full_since: float | None = None
+        self._backpressure = Backpressure(tuning.memory_budget())
+        self._fetches = 0
         self._statistics: dict[str, Any] | None = None
         own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._offsets.on_commit}
+        partitions = sum(len(cluster.partitions[topic]) for topic in worker.processor.routes)
+        own |= tuning.prefetching(cluster.round_trip, partitions, cluster.brokers, process.config.overrides)
         properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
         self._consumers = cluster.clients(confluent_kafka.Consumer, properties, self._on_statistics)
         self._consumer = self._consumers.create()
@@ -54,8 +57,9 @@ class Member:
         self._topic_ids: dict[str, bytes] = {}
         """The ids of the topics that the client reads."""
 
-    def join(self, partitions: dict[str, list[int]]) -> None:
-        """Starts the threads. `partitions` are those of each topic."""
+    def join(self) -> None:
+        """Starts the threads."""
+        partitions = self._cluster.partitions
         self._cluster.await_topic_ids(self._topics)
         if self._service.start == "latest":
             sources = [TopicPartition(topic, it) for topic in self._worker.processor.routes for it in partitions[topic]]
@@ -103,15 +107,16 @@ class Member:
         while not self._process.stopping.is_set():
             worker.has_taken.clear()
             is_drained = False
-            if self._is_full():
+            if not (room := self._backpressure.room(self._consumer, worker.partitions.values())):
                 worker.has_taken.wait(_POLL_TIMEOUT)
             else:
                 # `consume` waits until it has all records that were asked for.
                 if not has_backlog and (first := self._consumer.poll(_POLL_TIMEOUT)) is not None:
                     self._distribute([first])
-                records = self._consumer.consume(MAX_RECORDS, 0)
+                records = self._consumer.consume(room, 0)
+                self._backpressure.note_poll(records)
                 self._distribute(records)
-                has_backlog = len(records) == MAX_RECORDS
+                has_backlog = len(records) == room
                 is_drained = not has_backlog
                 if any(partition.chunks for partition in worker.partitions.values()):
                     worker.wake()
@@ -140,7 +145,12 @@ class Member:
         self._gaps.pass_deleted(consumer, fetching, statistics)
         self._fetch_watch.check(consumer, fetching, statistics)
         self._offsets.renew(consumer, partitions)
-        self._progress.measure_lag(partitions, statistics, self._end_of)
+        # Only a fetch updates the end of a partition, and a client with a full queue sends none.
+        before = self._fetches
+        self._fetches = sum(broker["req"].get("Fetch", 0) for broker in statistics["brokers"].values())
+        is_full = self._fetches == before and not is_drained
+        ends = log_offsets(consumer, [it for it in partitions if is_full or it.is_paused], OFFSET_END)
+        self._progress.measure_lag(partitions, statistics, ends)
 
     def _follow_topic_ids(self) -> None:
         """Another id means a recreated topic. A first id does not: brokers that gain ids give one to each topic."""
@@ -174,28 +184,6 @@ class Member:
         self._consumer, self._successor, self._statistics = self._successor, None, None
         closing.start()
         closing.join(_LEAVE_TIMEOUT)
-
-    def _is_full(self) -> bool:
-        """Whether to wait for the worker. Pauses the partitions that stay full, and resumes those that are empty."""
-        partitions = self._worker.partitions.values()
-        self._set_paused([it for it in partitions if it.is_paused and not it.chunks], is_paused=False)
-        chunks = [chunk for partition in partitions if not partition.is_paused for chunk in partition.chunks.copy()]
-        if sum(len(it.records) for it in chunks) < MAX_RECORDS and sum(it.size for it in chunks) < _MAX_BUFFERED_BYTES:
-            self._full_since = None
-            return False
-        self._full_since = self._full_since or time.monotonic()
-        if time.monotonic() - self._full_since < _FULL_TIMEOUT:
-            return True
-        self._set_paused([it for it in partitions if it.chunks and not it.is_paused], is_paused=True)
-        self._full_since = None
-        return False
-
-    def _set_paused(self, partitions: list[Partition], *, is_paused: bool) -> None:
-        if partitions:
-            change = self._consumer.pause if is_paused else self._consumer.resume
-            change([TopicPartition(it.topic, it.number) for it in partitions])
-            for partition in partitions:
-                partition.is_paused = is_paused
 
     def _distribute(self, records: list[Record]) -> None:
         runs: dict[tuple[str | None, int | None], list[Record]] = {}
@@ -291,7 +279,7 @@ class Member:
         removed = [kept.pop(key) for it in listed if (key := (it.topic, it.partition)) in kept]
         self._worker.partitions = kept
         # librdkafka would keep a partition paused for its next assignment.
-        self._set_paused([partition for partition in removed if partition.is_paused], is_paused=False)
+        set_paused(self._consumer, [partition for partition in removed if partition.is_paused], is_paused=False)
         return removed
 
     def _note_rebalance(self) -> None:
@@ -301,11 +289,6 @@ class Member:
 
     def _on_statistics(self, statistics: dict[str, Any]) -> None:
         self._statistics = statistics
-
-    def _end_of(self, partition: Partition) -> int | None:
-        with suppress(KafkaException):
-            return self._consumer.get_watermark_offsets(TopicPartition(partition.topic, partition.number), 0.2)[1]
-        return None
 
     def _await(self, request: Callable[[], Any], what: str) -> Any:
         for pause in backoff():

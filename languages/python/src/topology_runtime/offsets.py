@@ -9,7 +9,7 @@ import re
 import time
 from collections.abc import Iterable, Sequence
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
+from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, TopicPartition
 
 from .cluster import REQUEST_TIMEOUT, Cluster, reason_of
 from .logs import log
@@ -78,13 +78,14 @@ class Offsets:
         """
         committed = self._fetch(consumer, partitions)
         known = {partition.topic for partition in committed if partition.offset >= 0}
-        ends = []
-        for it in committed:
-            if it.topic not in known:
-                end = consumer.get_watermark_offsets(it, REQUEST_TIMEOUT)[1]
-                ends.append(self._entry(it.topic, it.partition, end, self._cluster.topic_ids[it.topic]))
-        if not ends:
+        unread = [TopicPartition(it.topic, it.partition, OFFSET_END) for it in committed if it.topic not in known]
+        if not unread:
             return
+        found = consumer.offsets_for_times(unread, REQUEST_TIMEOUT)
+        _raise_errors(found)
+        if not all(map(_has_offset, found)):
+            raise KafkaException(KafkaError(KafkaError.LEADER_NOT_AVAILABLE))
+        ends = [self._entry(it.topic, it.partition, it.offset, self._cluster.topic_ids[it.topic]) for it in found]
         try:
             _raise_errors(consumer.commit(offsets=ends, asynchronous=False))
         except KafkaException as error:

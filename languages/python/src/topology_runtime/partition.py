@@ -5,6 +5,7 @@ The first appends to `chunks` and removes from `segments`; the second does the o
 
 import time
 from collections import deque
+from collections.abc import Sequence
 from typing import Any
 
 from confluent_kafka import KafkaError
@@ -17,6 +18,8 @@ from .sender import Outgoing, Sender
 
 MAX_RECORDS = 2000
 """The most records that are polled, or taken for processing, at once."""
+
+_RECORD_OVERHEAD = 300
 
 
 class Segment:
@@ -82,6 +85,8 @@ class Partition:
     def __init__(self, topic: str, number: int, committed: int | None = None, topic_id: bytes = b"") -> None:
         self.topic, self.number, self.topic_id = topic, number, topic_id
         self.chunks: deque[Chunk] = deque()
+        self.taken = 0
+        """The memory of the records that were taken last."""
         self.segments: deque[Segment] = deque()
         self.position = committed
         """All earlier records are processed and their output is acknowledged."""
@@ -132,6 +137,10 @@ class Partition:
             self.is_busy = self.is_batch_waiting = bool(batch.records)
         return records
 
+    def memory(self) -> int:
+        """The memory of its unprocessed records, except those of a batch that waits for more."""
+        return self.taken + sum(it.size + len(it.records) * _RECORD_OVERHEAD for it in self.chunks.copy())
+
     def batch_due(self) -> float | None:
         """When the records that `take_batches` has kept are due, if there are any."""
         return self.batch.due if self.batch and self.batch.records else None
@@ -173,3 +182,7 @@ class Partition:
 
     def is_unacknowledged(self) -> bool:
         return any(segment.acked != segment.sent for segment in self.segments.copy())
+
+
+def memory_of(records: Sequence[Record]) -> int:
+    return sum(map(len, records)) + len(records) * _RECORD_OVERHEAD

@@ -1,7 +1,7 @@
 """Observes the assigned partitions for `/ready` and `/metrics`: stuck handlers, stalls and lag."""
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from .logs import log
@@ -54,18 +54,15 @@ class Progress:
         }
 
     def measure_lag(
-        self, partitions: Collection[Partition], statistics: dict[str, Any], end_of: Callable[[Partition], int | None]
+        self, partitions: Collection[Partition], statistics: dict[str, Any], ends: Mapping[Partition, int]
     ) -> None:
-        """`statistics` are librdkafka's. They have no new end for a paused partition, so `end_of` requests that."""
-        lags, is_reachable = {}, True
+        """`statistics` are librdkafka's, and `ends` are those of the partitions that it does not fetch."""
+        lags = {}
         for partition in partitions:
             found = partition.entry_in(statistics)
             if not found or found["ls_offset"] < 0:
                 continue
-            end = found["ls_offset"]
-            if partition.is_paused and is_reachable:
-                is_reachable = (requested := end_of(partition)) is not None
-                end = requested or end
+            end = ends.get(partition, found["ls_offset"])
             is_idle = not (partition.chunks or partition.is_busy or partition.segments or found["fetchq_cnt"])
             # The last offsets may be transaction markers, which no handler sees.
             position = max(partition.position or 0, found["lo_offset"], found["next_offset"] if is_idle else 0)

@@ -161,7 +161,8 @@ class Session:
             if not self.has_schemas:
                 cluster.look_up(self._bindings, is_required=True)
                 self.has_schemas = True
-            self._open(client, cluster.await_topics([*self._limits]))
+            cluster.await_topics([*self._limits])
+            self._open(client, cluster.partitions)
         finally:
             cluster.close_admin()
             _connecting.discard(self)

@@ -17,10 +17,11 @@ from .failure import DeadlineExceeded
 from .handler_context import entered
 from .loop_sender import LoopSender
 from .message import Record
-from .partition import Partition, Segment
+from .partition import Partition, Segment, memory_of
 from .process import WORK_TIMEOUT, Process
 from .processor import Handle, Handlers, Processor, check_result
 from .service import ConsumerService
+from .tuning import memory_budget
 
 _CANCELLED = "the handler awaited something that was cancelled"
 _LOOP_ENDED = (
@@ -33,6 +34,7 @@ _ACK_INTERVAL = 0.01
 _MAX_SEGMENTS = 1024
 _MAX_BYTES = 4 << 20
 """The limits for the unfinished records of a partition under `concurrency`, beyond those that may run."""
+_TASK_BYTES = 2048
 
 
 class Worker(ABC):
@@ -65,6 +67,7 @@ class Worker(ABC):
             records = partition.take_batches(limit, wait, is_stopping=self._process.stopping.is_set())
         else:
             records = partition.take()
+        partition.taken = memory_of(records)
         self.has_taken.set()
         return records
 
@@ -206,6 +209,8 @@ class AsyncWorker(Worker):
         self._owners: dict[Segment, Partition] = {}
         self._main: asyncio.Task[None] | None = None
         self._tasks: set[asyncio.Task[None]] = set()
+        self._free_bytes = memory_budget() // 2
+        """What the tasks of all partitions leave of their memory."""
         process.cancel_handlers = self._cancel
 
     def run(self) -> None:
@@ -317,6 +322,7 @@ class AsyncWorker(Worker):
             )
             running[task], self._owners[segment], size = segment, partition, size + length
             self._tasks.add(task)
+            self._free_bytes -= length + _TASK_BYTES
             if key is not None:
                 last[key] = task
 
@@ -325,20 +331,21 @@ class AsyncWorker(Worker):
                 size, segment.since = size - length, None
                 del running[task], self._owners[segment]
                 self._tasks.discard(task)
+                self._free_bytes += length + _TASK_BYTES
                 if key is not None and last.get(key) is task:
                     del last[key]
 
             task.add_done_callback(finished)
 
         with suppress(Halted):
-            while running or partition.chunks or partition.batch_due() is not None:
+            while running or partition.chunks or partition.taken or partition.batch_due() is not None:
                 # A partition has one batch at a time, so the next one can grow meanwhile.
                 while running and self._service.batch_wait:
                     await asyncio.wait([*running], timeout=_ACK_INTERVAL)
                     self.processor.check(partition)
                 for records in self._calls(partition, self._take(partition)):
                     while len(partition.segments) > _MAX_SEGMENTS + concurrency or (
-                        size > _MAX_BYTES and len(running) >= concurrency
+                        (size > _MAX_BYTES or self._free_bytes < 0) and len(running) >= concurrency
                     ):
                         await self._tick(partition)
                     start(records)
