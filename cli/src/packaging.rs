@@ -64,9 +64,8 @@ pub(crate) fn generate(topology: &Topology) -> Result<Vec<File>, Failure> {
 
 /// Whether the project's lock file has the names of the `generated` types.
 pub(crate) fn are_names_locked(root: &Path, generated: &[File]) -> Result<bool, Failure> {
-    let names = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok()?["names"].as_object().cloned();
-    let locked = disk::read(&root.join(lock::PATH))?.and_then(|text| names(&text));
-    let current = generated.iter().find(|file| file.path == lock::PATH).and_then(|file| names(&file.text));
+    let locked = disk::read(&root.join(lock::PATH))?.map(|text| lock::internal::names(&text));
+    let current = generated.iter().find(|file| file.path == lock::PATH).map(|file| lock::internal::names(&file.text));
     Ok(locked.unwrap_or_default() == current.unwrap_or_default())
 }
 

@@ -14,6 +14,7 @@ pub mod migration;
 pub mod migration_status;
 #[cfg(feature = "admin")]
 pub mod reported;
+pub mod rfc_3339;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use plain_key::escape_like_connect;

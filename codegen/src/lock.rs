@@ -35,9 +35,24 @@ struct Lock<'a> {
 
 /// The hashes of the service scaffolds in a lock file, by path; empty if it has none.
 pub fn scaffolds(lock: &str) -> BTreeMap<String, String> {
+    section(lock, "scaffolds")
+}
+
+/// Shared with the CLI. It is not a stable interface.
+#[doc(hidden)]
+pub mod internal {
+    use std::collections::BTreeMap;
+
+    /// The type that owns each generated name in a lock file; empty if it has none.
+    pub fn names(lock: &str) -> BTreeMap<String, String> {
+        super::section(lock, "names")
+    }
+}
+
+fn section(lock: &str, name: &str) -> BTreeMap<String, String> {
     let lock: serde_json::Value = serde_json::from_str(lock).unwrap_or_default();
-    let hashes = lock["scaffolds"].as_object().into_iter().flatten();
-    hashes.filter_map(|(path, hash)| Some((path.clone(), hash.as_str()?.to_owned()))).collect()
+    let entries = lock[name].as_object().into_iter().flatten();
+    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
 }
 
 /// Whether the generator wrote a file: the file starts with the header, `lock` lists it with its hash, or it is the

@@ -13,12 +13,11 @@ pub(super) struct Names(BTreeMap<String, String>);
 impl Names {
     pub(super) fn of(generated: &[File], ecosystem: Ecosystem) -> Self {
         let text = generated.iter().find(|file| file.path == lock::PATH).map_or("", |file| file.text.as_str());
-        let lock: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
         let scope = ecosystem.name().to_lowercase();
-        let entries = lock["names"].as_object().into_iter().flatten().filter(|(entry, _)| entry.starts_with(&scope));
+        let entries = lock::internal::names(text).into_iter().filter(|(entry, _)| entry.starts_with(&scope));
         let owners = entries.filter_map(|(entry, owner)| {
-            let (declared, _file) = owner.as_str()?.split_once(" in ")?;
-            Some((entry.clone(), declared.to_owned()))
+            let (declared, _file) = owner.split_once(" in ")?;
+            Some((entry, declared.to_owned()))
         });
         Self(owners.collect())
     }

@@ -1,7 +1,7 @@
 //! Numbers, sizes and times in readable units. All times are UTC.
 
 use std::fmt::Display;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use provision::lag::Quantity;
 pub(crate) use provision::render::size as bytes;
@@ -97,8 +97,8 @@ pub(crate) fn latency(value: f64) -> String {
 
 /// A time in milliseconds since 1970: `2026-03-01 09:30:00`.
 pub(crate) fn timestamp(milliseconds: u64) -> String {
-    let time = UNIX_EPOCH + Duration::from_millis(milliseconds.min(LAST_TIME_MS));
-    humantime::format_rfc3339_seconds(time).to_string().replace('T', " ").replace('Z', "")
+    let time = codec::TimestampMillis(milliseconds.min(LAST_TIME_MS).cast_signed()).to_string();
+    time[.."2026-03-01T09:30:00".len()].replace('T', " ")
 }
 
 /// The time of day: `09:30:00`.

@@ -2,19 +2,13 @@
 //!
 //! Outside UTC a displayed time includes its offset, so that it names one instant even while the clocks go back.
 
-use std::time::{Duration, UNIX_EPOCH};
-
+use codec::TimestampMillis;
 use topology::ir::TimeZone;
 
 const DAY_MS: i64 = 86_400_000;
 
 /// The last millisecond of the year 9999, where RFC 3339 ends.
 const LAST_TIME_MS: i64 = 253_402_300_799_999;
-
-/// The length of 2,000 years, after which the calendar repeats. Times before 1970 are shifted by it, because `humantime`
-/// does not support them.
-const CYCLE_YEARS: u32 = 2_000;
-const CYCLE_MS: i64 = 5 * 146_097 * DAY_MS;
 
 /// The first millisecond of the year 0, where RFC 3339 begins.
 const FIRST_TIME_MS: i64 = -62_167_219_200_000;
@@ -136,24 +130,16 @@ impl Zone {
 
 /// Parses an RFC 3339 time in UTC.
 pub(crate) fn epoch_millis(text: &str) -> Option<i64> {
-    let (year, rest) = text.split_at_checked(4)?;
-    if let Ok(year @ ..1970) = year.parse::<u32>() {
-        return Some(epoch_millis(&format!("{}{rest}", year + CYCLE_YEARS))? - CYCLE_MS);
-    }
-    // The parser slices by byte positions.
-    let time = humantime::parse_rfc3339(Some(text).filter(|text| text.is_ascii())?).ok()?;
-    i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()
+    let local = text.strip_suffix('Z').or_else(|| text.strip_suffix("+00:00"))?;
+    let (minute, second) = local.split_at_checked(16).filter(|(minute, _)| minute.get(10..11) == Some("T"))?;
+    // A leap second is allowed in any minute, because the caller may apply an offset later. The fraction may be empty.
+    let second = second.replacen(":60", ":59", 1);
+    codec::internal::rfc_3339::millis(&format!("{minute}{second}{}Z", if second.ends_with('.') { "0" } else { "" }))
 }
 
 /// Formats a time as RFC 3339 in UTC.
 pub(crate) fn rfc_3339(millis: i64) -> String {
-    if millis < 0 {
-        let shifted = rfc_3339(millis.max(FIRST_TIME_MS) + CYCLE_MS);
-        let year: u32 = shifted[..4].parse().expect("a time starts with its year");
-        return format!("{:04}{}", year - CYCLE_YEARS, &shifted[4..]);
-    }
-    let time = UNIX_EPOCH + Duration::from_millis(millis.min(LAST_TIME_MS).unsigned_abs());
-    humantime::format_rfc3339_millis(time).to_string()
+    TimestampMillis(millis.clamp(FIRST_TIME_MS, LAST_TIME_MS)).to_string()
 }
 
 /// Parses `+01:00` or `-0530` to milliseconds.

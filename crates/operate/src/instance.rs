@@ -118,7 +118,7 @@ pub(crate) fn query_with(agent: &Agent, address: &str, query: StateQuery<'_>) ->
 
 /// An HTTP client that bypasses proxies and does not treat 4xx and 5xx responses as errors.
 pub fn agent() -> Agent {
-    Agent::config_builder().http_status_as_error(false).proxy(None).build().into()
+    auth::internal::direct_client(None).build().into()
 }
 
 /// Adds the first token of `TOPOLOGY_HTTP_TOKEN` to a request for `/state` or `/commands`.

@@ -4,8 +4,6 @@ use std::time::Duration;
 
 use codec::TimestampMillis;
 use codec::logical::time::with_rfc_3339_offset;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Parses an RFC 3339 timestamp such as `2026-03-01T09:30:00Z`, or a date, which means midnight UTC.
 pub fn parse(text: &str) -> Option<i64> {
@@ -15,7 +13,7 @@ pub fn parse(text: &str) -> Option<i64> {
 
 /// Parses an RFC 3339 timestamp to epoch nanoseconds. Unlike [`parse`], does not accept a date alone.
 pub(crate) fn nanos(text: &str) -> Option<i128> {
-    OffsetDateTime::parse(&rfc_3339(text), &Rfc3339).ok().map(OffsetDateTime::unix_timestamp_nanos)
+    codec::internal::rfc_3339::nanos(&rfc_3339(text))
 }
 
 /// Rewrites a timestamp as strict RFC 3339, with a `T` separator and a colon in its UTC offset.
@@ -44,7 +42,13 @@ mod tests {
         assert_eq!(parse("1970-01-01 02:00:00+02:00"), Some(0));
         assert_eq!(parse("1970-01-01 01:00:00 +0100"), Some(0));
         assert_eq!(parse("1970-01-02"), Some(86_400_000));
-        assert_eq!(parse("yesterday"), None);
+        assert_eq!(parse("1969-12-31t23:59:59.9999999999z"), Some(-1));
+        assert_eq!(parse("1970-01-01T00:59:60+01:00"), Some(-1));
+        assert_eq!(parse("9999-12-31T23:59:59-00:01"), Some(253_402_300_859_000));
+        for other in ["yesterday", "1970-01-01T23:59:60Z", "1970-01-01T00:00:00.Z", "1970-01-01T00:00:00", "1970-02-30"]
+        {
+            assert_eq!(parse(other), None, "{other}");
+        }
         assert_eq!(text(1500), "1970-01-01T00:00:01.500Z");
     }
 }

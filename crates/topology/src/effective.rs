@@ -369,7 +369,7 @@ impl Builder<'_> {
     }
 }
 
-/// A URL without the user name and password that it may contain.
+/// Masks a URL up to its last `@`, which also hides a password that clients would mistake for a port and a path.
 fn without_credentials(url: &str) -> String {
     let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1)));
     parts.map_or_else(|| url.to_owned(), |(scheme, host)| format!("{scheme}://<secret>@{host}"))

@@ -1,11 +1,14 @@
 //! Recognises secrets for every output, and finds them in the text of a manifest without parsing it.
 //!
+//! * [`login`]: the parser of logins in URLs, which the clients use too.
 //! * [`name`]: the names of secrets; [`value`]: the entries of a configuration that have one.
 //!
 //! The resolver conceals the values that it reads as secrets, but an excerpt also shows the lines around a finding.
 //! Those lines may contain secrets that the resolver never read: a password in a URL, under a misspelt or repeated key,
 //! or after a syntax error.
 
+#[path = "../../../runtime/auth/src/url/login.rs"]
+pub(crate) mod login;
 pub(crate) mod name;
 pub(crate) mod value;
 
@@ -31,15 +34,8 @@ impl<'u> UrlLogin<'u> {
     /// stays in the URL for clients to extract.
     pub(crate) fn find(url: &'u str) -> Option<Self> {
         let start = url.find("://")? + "://".len();
-        let rest = &url[start..];
-        let authority = rest.split(['/', '?', '#']).next()?;
-        let is_port = |(_, port): (&str, &str)| literal_text(port).all(|c| c.is_ascii_digit()) || port.ends_with(']');
-        // Generated passwords often contain a `/` that users do not encode, which ends the authority early. If the text
-        // after its `:` is not a port, look for the `@` in the whole rest of the URL.
-        let searched =
-            if authority.rsplit('@').next()?.rsplit_once(':').is_none_or(is_port) { authority } else { rest };
-        let login = &rest[..searched.rfind('@')?];
-        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        let login = login::find(&url[start..], |port| literal_text(port).all(|c| c.is_ascii_digit()))?;
+        let (user, password) = login::split(login);
         // Some HTTP servers take a token as the user name.
         let secret = if password.is_empty() && url[..start].contains("http") { user } else { password };
         literal_text(secret).next().map(|_| Self { user, password, range: start..start + login.len() })

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -106,6 +107,12 @@ fn without(message: &str, secret: &str) -> String {
         }
     }
     redacted + &message[copied..]
+}
+
+/// Configures a client for a service instance or the console. It bypasses proxies, and does not treat 4xx and 5xx
+/// responses as errors.
+pub fn direct_client(timeout: Option<Duration>) -> AgentConfig {
+    Agent::config_builder().timeout_global(timeout).http_status_as_error(false).proxy(None)
 }
 
 /// The file of CA certificates, if a connection on this route uses TLS.

@@ -34,6 +34,12 @@ pub use trust::{Authority, TrustFile};
 pub use url::Url;
 pub use variables::{Server, VariableError};
 
+/// Shared by the runtime and the CLI. It is not a stable interface.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::http::direct_client;
+}
+
 /// Why a client has no usable credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -1,11 +1,14 @@
 //! Separates the login and the query of a URL from its address, as soon as the URL is read.
 
+mod login;
+
 use std::fmt;
 use std::ops::Deref;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use percent_encoding::percent_decode_str;
+
+use self::login::decoded;
 
 /// A URL that is printed without `USER:PASSWORD@` and without its query, which may contain a key.
 #[derive(Clone, PartialEq, Eq)]
@@ -48,14 +51,10 @@ impl Url {
 impl From<&str> for Url {
     fn from(text: &str) -> Self {
         let (scheme, rest) = text.split_at(text.find("://").map_or(0, |end| end + "://".len()));
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        let host = authority.rsplit('@').next().unwrap_or_default();
-        let has_port = |(_, port): (&str, &str)| port.bytes().all(|byte| byte.is_ascii_digit()) || port.ends_with(']');
-        // An invalid port suggests an unencoded `/` in the password, so search beyond the authority for the `@`.
-        let searched = if host.rsplit_once(':').is_none_or(has_port) { authority } else { rest };
-        let Some(end) = searched.rfind('@') else { return Self::new(text, None) };
-        let (user, password) = rest[..end].split_once(':').unwrap_or((&rest[..end], ""));
-        Self::new(&format!("{scheme}{}", &rest[end + 1..]), Some((decoded(user), decoded(password))))
+        let is_number = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
+        let Some(login) = login::find(rest, is_number) else { return Self::new(text, None) };
+        let (user, password) = login::split(login);
+        Self::new(&format!("{scheme}{}", &rest[login.len() + 1..]), Some((decoded(user), decoded(password))))
     }
 }
 
@@ -87,15 +86,6 @@ impl DerefToStr for str {
 impl<T: Deref<Target: DerefToStr>> DerefToStr for T {
     fn deref_to_str(&self) -> &str {
         T::Target::deref_to_str(&**self)
-    }
-}
-
-/// Percent-decodes a string, or returns it unchanged if any of its escapes is invalid.
-fn decoded(text: &str) -> String {
-    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
-    match percent_decode_str(text).decode_utf8() {
-        Ok(decoded) if text.split('%').skip(1).all(is_escape) => decoded.into_owned(),
-        _ => text.to_owned(),
     }
 }
 

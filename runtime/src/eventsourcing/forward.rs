@@ -29,7 +29,7 @@ pub(crate) fn post(
     tokens: &HttpTokens,
 ) -> Result<AttemptOutcome<(u16, String)>, String> {
     let unreachable = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
-    let config = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
+    let config = auth::internal::direct_client(Some(REQUEST_TIMEOUT));
     let mut request =
         Agent::from(config.build()).post(format!("http://{address}/commands")).content_type(RECORD_CONTENT_TYPE);
     request = request.query("here", BASE64.encode(&command.key));

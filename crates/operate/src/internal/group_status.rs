@@ -86,7 +86,7 @@ pub fn add_history(status: &Status, groups: &mut [AssessedGroup]) {
 
 fn request(status: &Status) -> Option<Document> {
     let address = status.endpoints.get(PROCESS)?;
-    let agent: Agent = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).proxy(None).build().into();
+    let agent: Agent = auth::internal::direct_client(Some(REQUEST_TIMEOUT)).http_status_as_error(true).build().into();
     let mut request = agent.get(format!("{address}/api/groups"));
     if let Ok(token) = std::env::var(TOKEN) {
         request = request.header("Authorization", format!("Bearer {token}"));

@@ -27,7 +27,7 @@ pub fn process_log(folder: &EnvironmentFolder, process: &str) -> Result<Vec<Stri
 }
 
 fn metrics(port: u16) -> Result<String, String> {
-    let agent: Agent = Agent::config_builder().timeout_global(Some(METRICS_TIMEOUT)).proxy(None).build().into();
+    let agent: Agent = auth::internal::direct_client(Some(METRICS_TIMEOUT)).http_status_as_error(true).build().into();
     let response = agent.get(format!("http://127.0.0.1:{port}/metrics")).call();
     response.and_then(|mut response| response.body_mut().read_to_string()).map_err(|error| error.to_string())
 }

@@ -59,8 +59,7 @@ impl Directory<'_> {
 }
 
 fn agent(timeout: Duration) -> Agent {
-    let config = Agent::config_builder().http_status_as_error(false).proxy(None).max_redirects(0);
-    config.timeout_global(Some(timeout)).build().into()
+    auth::internal::direct_client(Some(timeout)).max_redirects(0).build().into()
 }
 
 fn scrape(agent: &Agent, target: Target) -> InstanceScrape {

@@ -115,7 +115,7 @@ pub enum Declaration {
 
 /// A calendar day in UTC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Date(time::Date);
+pub struct Date(codec::Date);
 
 impl Bounds {
     /// The value that stands for `forever`, and for Kafka's -1.
@@ -130,12 +130,15 @@ impl Bounds {
 impl Date {
     /// The day of a time in seconds since 1970; `None` after the year 9999.
     pub fn of_unix_time(seconds: i64) -> Option<Self> {
-        time::OffsetDateTime::from_unix_timestamp(seconds).ok().map(|time| Self(time.date()))
+        /// The years -9999 to 9999, in days since 1970.
+        const DAYS: std::ops::RangeInclusive<i32> = -4_371_587..=2_932_896;
+        let day = i32::try_from(seconds.div_euclid(86_400)).ok()?;
+        DAYS.contains(&day).then_some(Self(codec::Date(day)))
     }
 
     /// The number of days from `earlier` to this day.
     pub fn days_since(self, earlier: Self) -> i64 {
-        (self.0 - earlier.0).whole_days()
+        i64::from(self.0.0 - earlier.0.0)
     }
 }
 

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use codec::duration::ParseDurationError;
+use codec::internal::rfc_3339;
 use codec::logical::time::with_rfc_3339_offset;
 use thiserror::Error;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Why a string is not a quantity. The message completes the sentence "it ...".
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -91,8 +90,7 @@ pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
 
 /// Parses a timestamp such as `2026-01-01T00:01:30Z`, in epoch milliseconds.
 pub(super) fn timestamp(text: &str) -> Option<i64> {
-    let nanos = OffsetDateTime::parse(&with_rfc_3339_offset(text), &Rfc3339).ok()?.unix_timestamp_nanos();
-    i64::try_from(nanos.div_euclid(1_000_000)).ok()
+    rfc_3339::millis(&with_rfc_3339_offset(text))
 }
 
 fn leading(text: &str, belongs: impl Fn(char) -> bool) -> (&str, &str) {

@@ -7,6 +7,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::REGISTRY;
 use crate::ir::{ExternalCluster, Registry, SecurityProtocol};
+use crate::secret::login::decoded;
 use crate::secret::{UrlLogin, has_password};
 use crate::source::Spanned;
 use crate::syntax::Kind;
@@ -94,15 +95,6 @@ pub(super) fn external_registry(
         url.value = url.value.split(['?', '&', ';']).next().unwrap_or_default().trim_end_matches('/').to_owned();
     }
     Some(Registry::External { url, credentials })
-}
-
-/// Percent-decodes a string. Invalid percent-encoding is taken literally, as it is in the value of a variable.
-fn decoded(text: &str) -> String {
-    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
-    match percent_encoding::percent_decode_str(text).decode_utf8() {
-        Ok(decoded) if text.split('%').skip(1).all(is_escape) => decoded.into_owned(),
-        _ => text.to_owned(),
-    }
 }
 
 fn url_of(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {

@@ -130,8 +130,7 @@ impl QueryServer {
 
     fn query_address(&self, address: &str, path: &str) -> Result<(QueryResults, Vec<String>), String> {
         let unreachable = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
-        let config =
-            Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
+        let config = auth::internal::direct_client(Some(REQUEST_TIMEOUT));
         let sender = sender_prefix().map_or_else(String::new, |(name, value)| format!("&{name}={value}"));
         let request = Agent::from(config.build()).get(format!("http://{address}{path}{sender}"));
         let mut response = self.tokens.authorize(request).call().map_err(unreachable)?;
