@@ -39,6 +39,12 @@ use crate::name::TopologyName;
 use crate::source::{FileId, Location, Sources};
 use crate::syntax;
 
+/// Shared with the other crates of the CLI. It is not a stable interface.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::convert::properties::property;
+}
+
 /// A tool whose files can be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use database::internal::{Catalog, Dialect, Source};
+use topology::convert::internal::property;
 use topology::ir::{ConfigPart, ConfigReference, ConfigText, DatabaseKind};
 
 use super::observe::NO_WORKERS;
@@ -99,12 +100,4 @@ fn provided(reference: ConfigReference<'_>, root: &Path, lookup: &dyn Fn(&str) -
         "directory" => read(&path.join(reference.key)),
         _ => None,
     }
-}
-
-/// The last value of a key in a Java properties file.
-fn property(text: &str, key: &str) -> Option<String> {
-    let mut values = text.lines().filter_map(|line| line.trim_start().strip_prefix(key));
-    let value = values.rfind(|rest| rest.starts_with(['=', ':', ' ', '\t']))?.trim_start();
-    let value = value.strip_prefix(['=', ':']).unwrap_or(value).trim_start();
-    Some(value.split(r"\\").map(|piece| piece.replace('\\', "")).collect::<Vec<_>>().join(r"\"))
 }
