@@ -302,16 +302,9 @@ fn logical_types_round_trip() {
 
 #[test]
 fn random_bytes_never_panic() {
-    let mut state = 0x9e37_79b9_7f4a_7c15_u64;
+    let mut rng = fastrand::Rng::with_seed(1);
     for _ in 0..20_000 {
-        let bytes: Vec<u8> = (0..24)
-            .map(|_| {
-                state ^= state << 13;
-                state ^= state >> 7;
-                state ^= state << 17;
-                state.to_le_bytes()[3]
-            })
-            .collect();
+        let bytes: Vec<u8> = (0..24).map(|_| rng.u8(..)).collect();
         let mut cursor = Cursor::new(&bytes);
         while cursor.array(|cursor| cursor.map(Cursor::string)).is_ok() && !cursor.rest().is_empty() {}
         let _ = Cursor::new(&bytes).array(Cursor::null);

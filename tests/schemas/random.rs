@@ -1,18 +1,14 @@
-//! A random number generator that yields the same sequence for a seed on every machine.
+//! The random choices of the schema generators.
 
-pub(crate) struct Random {
-    state: u64,
-}
+pub(crate) struct Random(fastrand::Rng);
 
 impl Random {
     pub(crate) fn new(seed: u64) -> Self {
-        Self { state: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5bd1_e995 }
+        Self(fastrand::Rng::with_seed(seed))
     }
 
     pub(crate) fn below(&mut self, limit: usize) -> usize {
-        self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let high = usize::try_from(self.state >> 33).expect("31 bits fit");
-        high % limit
+        self.0.usize(..limit)
     }
 
     pub(crate) fn one_in(&mut self, chance: usize) -> bool {

@@ -64,7 +64,7 @@ fn a_recursive_view_decodes_to_its_validated_depth() {
 
 #[test]
 fn views_and_owned_values_reject_the_same_input() {
-    let mut rng = Rng(11);
+    let mut rng = Rng(fastrand::Rng::with_seed(11));
     for _ in 0..20_000 {
         let bytes = rng.bytes();
         let texts = outcome(&bytes, |cursor| cursor.list(Cursor::view_str));
@@ -81,7 +81,7 @@ fn views_and_owned_values_reject_the_same_input() {
 
 #[test]
 fn batched_strings_equal_single_reads() {
-    let mut rng = Rng(11);
+    let mut rng = Rng(fastrand::Rng::with_seed(11));
     for _ in 0..20_000 {
         let bytes = rng.bytes();
         let single = outcome(&bytes, |cursor| Ok([cursor.str()?, cursor.str()?, cursor.str()?]));
@@ -91,15 +91,12 @@ fn batched_strings_equal_single_reads() {
     }
 }
 
-/// A xorshift generator of bytes, biased towards small lengths and valid UTF-8.
-struct Rng(u64);
+/// Generates bytes, biased towards small lengths and valid UTF-8.
+struct Rng(fastrand::Rng);
 
 impl Rng {
     fn byte(&mut self) -> u8 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0.to_le_bytes()[3]
+        self.0.u8(..)
     }
 
     fn bytes(&mut self) -> Vec<u8> {

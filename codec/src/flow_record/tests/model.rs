@@ -111,11 +111,8 @@ impl Cluster {
 
 /// The deployed flows, if they have repeated a record.
 fn failure(seed: u64) -> Option<Vec<Links>> {
-    let mut state = seed;
-    let mut below = |end: usize| {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        usize::try_from(state >> 33).expect("31 bits fit") % end
-    };
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let mut below = |end: usize| rng.usize(..end);
     let mut cluster = Cluster::default();
     for _ in 0..8 {
         let mut links = cluster.deployed.last().cloned().unwrap_or_default();

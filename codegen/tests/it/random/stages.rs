@@ -56,7 +56,7 @@ impl<'n> StageGenerator<'n> {
         Self { state: seed, names }
     }
 
-    /// A random number below `end`. It uses `SplitMix64`, so that a seed gives the same flow on every machine.
+    /// A random number below `end`. It uses `SplitMix64`, with which the default seeds cover every operator.
     fn below(&mut self, end: usize) -> usize {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -89,12 +89,11 @@ fn arbitrary_input_never_panics() {
 #[test]
 fn accepts_the_same_input_as_serde_json() {
     let pieces = ["{", "}", "[", "]", ",", ":", "\"a\"", "1", "-", "0", ".5", "e1", "true", " ", "\\"];
-    let mut state = 7_u64;
+    let mut rng = fastrand::Rng::with_seed(7);
     for _ in 0..20_000 {
         let mut text = String::new();
         for _ in 0..6 {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            text += pieces[usize::try_from(state >> 33).unwrap() % pieces.len()];
+            text += pieces[rng.usize(..pieces.len())];
         }
         let theirs = serde_json::from_str::<serde_json::Value>(&text).is_ok();
         assert_eq!(read(&text).is_ok(), theirs, "{text}");

@@ -45,14 +45,14 @@ fn a_truncated_example_never_panics() {
 
 #[test]
 fn a_garbled_example_never_panics() {
-    let mut random = Rng(0x9e37_79b9_7f4a_7c15);
+    let mut random = fastrand::Rng::with_seed(1);
     for _ in 0..500 {
         let mut bytes = SHOP.as_bytes().to_vec();
-        for _ in 0..=random.below(4) {
-            let at = random.below(bytes.len());
-            match random.below(3) {
-                0 => bytes[at] ^= 1 << random.below(8),
-                1 => bytes[at] = b"{}[]:,&*!|>'\"%@`#-? \n\t"[random.below(22)],
+        for _ in 0..=random.usize(..4) {
+            let at = random.usize(..bytes.len());
+            match random.usize(..3) {
+                0 => bytes[at] ^= 1 << random.usize(..8),
+                1 => bytes[at] = b"{}[]:,&*!|>'\"%@`#-? \n\t"[random.usize(..22)],
                 _ => {
                     bytes.remove(at);
                 }
@@ -60,17 +60,5 @@ fn a_garbled_example_never_panics() {
         }
         let loaded = load_manifest(bytes);
         render(&loaded.sources, &loaded.diagnostics);
-    }
-}
-
-/// A deterministic xorshift generator.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        usize::try_from(self.0 >> 33).expect("31 bits fit") % limit
     }
 }

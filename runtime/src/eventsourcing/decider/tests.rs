@@ -101,13 +101,8 @@ fn stored(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
 
 /// A deterministic generator of pseudo-random numbers below a bound.
 fn rng(seed: u64) -> impl FnMut(u32) -> u32 {
-    let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-    move |sides| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state >> 32) as u32 % sides
-    }
+    let mut rng = fastrand::Rng::with_seed(seed);
+    move |sides| rng.u32(..sides)
 }
 
 /// The expected events, computed by the decider alone. A command id that has produced events is ignored afterwards.

@@ -366,11 +366,8 @@ mod tests {
     }
 
     fn rng(seed: u64) -> impl FnMut(u64) -> u64 {
-        let mut state = seed;
-        move |sides| {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (state >> 33) % sides
-        }
+        let mut rng = fastrand::Rng::with_seed(seed);
+        move |sides| rng.u64(..sides)
     }
 
     #[test]

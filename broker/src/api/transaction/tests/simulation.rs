@@ -13,16 +13,12 @@ use crate::api::transaction::state::{Producer, State};
 
 const IDS: [&str; 3] = ["a", "b", "c"];
 
-/// A `SplitMix64` random number generator.
-struct Rng(u64);
+/// The random choices of a simulation.
+struct Rng(fastrand::Rng);
 
 impl Rng {
     fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
+        self.0.u64(..bound)
     }
 
     fn partition(&mut self) -> i32 {
@@ -54,7 +50,7 @@ struct Run {
 impl Run {
     fn new(seed: u64) -> Self {
         let clients = (0..6).map(|_| Client::default()).collect();
-        let (rng, world) = (Rng(seed), World::new());
+        let (rng, world) = (Rng(fastrand::Rng::with_seed(seed)), World::new());
         let (open, stable) = (BTreeMap::new(), BTreeMap::new());
         Self { seed, rng, world, clients, open, committed: Vec::new(), stable, count: 0 }
     }

@@ -3,21 +3,18 @@
 use crate::api::data::tests::world::{NAME, TOPIC, batch};
 use crate::protocol::shape::{Length, SHAPES, Shape};
 
-/// A seeded xorshift random number generator.
+/// The random choices for request bodies.
 #[derive(Clone, Debug)]
-pub(crate) struct Rng(u64);
+pub(crate) struct Rng(fastrand::Rng);
 
 impl Rng {
     pub(crate) fn new(seed: u64) -> Self {
-        Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
+        Self(fastrand::Rng::with_seed(seed))
     }
 
     /// Returns a number in `0..below`.
     pub(crate) fn below(&mut self, below: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        usize::try_from(self.0 % u64::try_from(below.max(1)).unwrap()).unwrap()
+        self.0.usize(..below.max(1))
     }
 
     fn pick<T: Copy>(&mut self, from: &[T]) -> T {

@@ -28,8 +28,9 @@ fn timestamp(offset: i64) -> i64 {
 
 impl Model {
     fn random(&mut self, limit: i64) -> i64 {
-        self.seed = self.seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.seed >> 33).cast_signed() % limit
+        let mut rng = fastrand::Rng::with_seed(self.seed);
+        self.seed = rng.u64(..);
+        rng.i64(0..limit)
     }
 
     fn append(&mut self, count: i64, producer: Option<i64>) -> std::ops::Range<i64> {

@@ -209,12 +209,11 @@ fn a_retracted_floating_point_value_leaves_no_trace() {
 #[test]
 #[expect(clippy::cast_precision_loss, reason = "the reference rounds once")]
 fn a_retractable_sum_is_the_exact_sum_rounded_once() {
-    let mut random = 1_u64;
+    let mut rng = fastrand::Rng::with_seed(1);
     for unit in [2_f64.powi(-1020), 2_f64.powi(-37), 1.0, 2_f64.powi(890)] {
         let (mut sum, mut units) = (retractable::<f64>(), 0_i128);
         for _ in 0..2000 {
-            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            let value = i128::from(random.cast_signed() >> 11) << ((random >> 5) % 64);
+            let value = i128::from(rng.i64(..) >> 11) << rng.u32(..64);
             units += value;
             let mut one = Sum::<f64>::default();
             one.add(value as f64 * unit);

@@ -90,9 +90,6 @@ pub(crate) fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
 }
 
 pub(crate) fn rng(seed: u64) -> impl FnMut(i64) -> i64 {
-    let mut state = seed;
-    move |sides| {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (state >> 33) as i64 % sides
-    }
+    let mut rng = fastrand::Rng::with_seed(seed);
+    move |sides| rng.i64(0..sides)
 }

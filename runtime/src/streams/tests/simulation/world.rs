@@ -109,7 +109,7 @@ impl World {
     }
 
     pub(super) fn below(&self, limit: usize) -> usize {
-        // SplitMix64.
+        // SplitMix64 instead of `fastrand`, because regression tests name seeds, whose sequences must never change.
         let mut state = self.chance.lock().unwrap_or_else(PoisonError::into_inner);
         *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

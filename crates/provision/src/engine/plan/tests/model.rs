@@ -104,13 +104,12 @@ fn apply_to(change: &Change, state: &mut Observed) {
     }
 }
 
-/// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
-struct Rng(u64);
+/// Generates the inputs of plans.
+struct Rng(fastrand::Rng);
 
 impl Rng {
     fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % limit
+        self.0.u64(..limit)
     }
 
     fn of<T: Clone>(&mut self, choices: &[T]) -> T {
@@ -217,7 +216,7 @@ fn untouchable(state: &Observed) -> Vec<&Acl> {
 
 #[test]
 fn applying_a_plan_leaves_no_step_and_touches_nothing_else() {
-    let mut rng = Rng(7);
+    let mut rng = Rng(fastrand::Rng::with_seed(7));
     for _ in 0..3_000 {
         let desired = rng.desired();
         let before = rng.observed(&desired);
@@ -236,7 +235,7 @@ fn applying_a_plan_leaves_no_step_and_touches_nothing_else() {
 
 #[test]
 fn a_plan_that_was_applied_in_part_can_be_finished_by_the_next() {
-    let mut rng = Rng(11);
+    let mut rng = Rng(fastrand::Rng::with_seed(11));
     for _ in 0..1_000 {
         let desired = rng.desired();
         let mut state = rng.observed(&desired);
@@ -254,7 +253,7 @@ fn a_plan_that_was_applied_in_part_can_be_finished_by_the_next() {
 
 #[test]
 fn steps_are_sorted_by_phase() {
-    let mut rng = Rng(13);
+    let mut rng = Rng(fastrand::Rng::with_seed(13));
     for _ in 0..500 {
         let desired = rng.desired();
         let state = rng.observed(&desired);
@@ -278,7 +277,7 @@ fn restorable(state: &Observed) -> (BTreeSet<String>, Vec<(&Subject, Level)>, BT
 
 #[test]
 fn undoing_a_run_restores_the_previous_state() {
-    let mut rng = Rng(17);
+    let mut rng = Rng(fastrand::Rng::with_seed(17));
     for _ in 0..1_000 {
         let declared = rng.desired();
         let before = rng.observed(&declared);

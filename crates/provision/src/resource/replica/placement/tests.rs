@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{BrokerCounts, Placer, count};
 use crate::resource::replica::model::{PlacedBroker, PlacedPartition, Placement};
 
-/// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
-struct Rng(u64);
+/// Generates clusters and partitions.
+struct Rng(fastrand::Rng);
 
 impl Rng {
     fn below(&mut self, limit: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        usize::try_from(self.0 >> 33).unwrap() % limit
+        self.0.usize(..limit)
     }
 
     /// A cluster with up to four racks.
@@ -60,7 +59,7 @@ fn could_be_spread_better(cluster: &Placement, replicas: &[i32], old: i32) -> bo
 }
 
 fn each_case(mut check: impl FnMut(&Placement, &[PlacedPartition], &[Vec<i32>], usize)) {
-    let mut rng = Rng(3);
+    let mut rng = Rng(fastrand::Rng::with_seed(3));
     for _ in 0..500 {
         let cluster = rng.cluster();
         let brokers = cluster.brokers.len();
@@ -159,7 +158,7 @@ fn more_replicas_than_brokers_cannot_be_placed() {
 
 #[test]
 fn spreading_balances_replicas_where_racks_allow() {
-    let mut rng = Rng(5);
+    let mut rng = Rng(fastrand::Rng::with_seed(5));
     for _ in 0..500 {
         let mut cluster = rng.cluster();
         let count_of_brokers = cluster.brokers.len();

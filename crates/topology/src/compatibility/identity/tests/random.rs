@@ -45,12 +45,12 @@ struct State {
     hashes: BTreeSet<(bool, i64)>,
 }
 
-struct Rng(u64);
+/// Generates steps and records.
+struct Rng(fastrand::Rng);
 
 impl Rng {
     fn below(&mut self, limit: i64) -> i64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33).cast_signed() % limit
+        self.0.i64(0..limit)
     }
 
     fn index(&mut self, length: usize) -> usize {
@@ -187,7 +187,7 @@ fn after_a_random_edit_the_results_are_right_or_the_edit_is_refused() {
     let (first, end): (u64, u64) = (first.parse().unwrap(), end.parse().unwrap());
     let (mut accepted, mut prevented) = (0, 0);
     for seed in first..end {
-        let random = &mut Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let random = &mut Rng(fastrand::Rng::with_seed(seed));
         let before = Flow::draw(random);
         let mut after = before.clone();
         let mut is_harmless = after.edit(random);
