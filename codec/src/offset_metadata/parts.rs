@@ -95,6 +95,7 @@ impl OffsetMetadata {
         self.pending.iter().flat_map(|list| &list.holders).map(|(topic, holder)| (topic.as_str(), holder.as_str()))
     }
 
+    #[cfg(feature = "dynamic")]
     pub(crate) fn retain_holders(&mut self, mut is_kept: impl FnMut(&str, &str) -> bool) {
         self.pending.iter_mut().for_each(|list| list.holders.retain(|(topic, holder)| is_kept(topic, holder)));
     }

@@ -45,6 +45,7 @@ impl SkipRequests {
     }
 }
 
+#[cfg(any(test, feature = "dynamic"))]
 impl OffsetMetadata {
     /// Whether it can hold skip requests, which requires that a stateful processor has committed it.
     pub fn supports_skips(&self) -> bool {
