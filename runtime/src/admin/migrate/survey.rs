@@ -131,7 +131,8 @@ fn compare(store: &DeclaredStore, all: &Survey, force: Force) -> Result<Vec<Part
     Ok(outdated)
 }
 
-/// Adds the changelogs of the stores that must be emptied together with these.
+/// Adds the changelogs of the stores that must be emptied together with these. Stores that share a retraction must
+/// agree on its rows.
 fn with_shared_retractions(mut discarded: BTreeSet<&'static str>, stores: &[DeclaredStore]) -> BTreeSet<&'static str> {
     for _ in stores {
         let emptied = stores.iter().filter(|store| discarded.contains(store.changelog));

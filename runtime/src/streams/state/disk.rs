@@ -8,6 +8,9 @@
 //! Reads and writes return no errors. A failed read finds nothing, and marks the tree as faulty. The task checks for a
 //! fault before each commit.
 //!
+//! `lsm-tree` is the tree of fjall without its write-ahead log. It has no Cargo feature apart from `streams`, because
+//! `replay` spills the tables of every stateful service, and the rows that it compares.
+//!
 //! * [`directory`]: where the trees are, and which process owns each. [`budget`]: the memory that they share.
 //! * [`tree`]: one tree, with its background flush and compaction. [`verify`]: checksums that `lsm-tree` skips.
 //! * [`checkpoint`]: when a tree is flushed, and when its files can be reused.

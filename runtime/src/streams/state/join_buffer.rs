@@ -4,6 +4,9 @@
 //! so a row needs no allocation, no index item and no record on disk of its own. [`rows`] finds the pages, and [`backing`]
 //! stores them. Rows that are about to expire are only [`staged`]. This module adds rollback, and tracks what the changelog lacks.
 //! It does not know the type of the rows.
+//!
+//! The changelog has no pages but one record for each row, so that `replay` and `processors repartition` can compare
+//! and move rows by key.
 
 mod backing;
 mod page;

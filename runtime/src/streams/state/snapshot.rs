@@ -2,6 +2,8 @@
 //!
 //! The next owner with the same state directory loads the snapshot, and reads only the later changelog records. A
 //! snapshot is only a cache: if it is damaged, too old or from another topic, the changelog is read in full instead.
+//!
+//! It is a plain file and not a tree, so that it is written and read in one pass, without sorting.
 
 use std::fs;
 use std::fs::{File, TryLockError};
