@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 61] = runtime_sources!(
+const SOURCES: [(&str, &str); 62] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -50,6 +50,7 @@ const SOURCES: [(&str, &str); 61] = runtime_sources!(
         "offsets.py",
         "output.py",
         "partition.py",
+        "partitioner.py",
         "probes.py",
         "process.py",
         "processor.py",

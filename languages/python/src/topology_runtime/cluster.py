@@ -17,11 +17,13 @@ from confluent_kafka.admin import AdminClient
 from . import forks
 from .errors import RegistryError, ServiceError
 from .logs import KafkaLogger, log
+from .partitioner import Partitioner
 from .process import Process, backoff
 from .registry import NotFoundError
 from .renewal import ClientFactory, RenewingProducer
 from .sender import Client
 from .topic import REGISTRATION_TIMEOUT, Binding
+from .tuning import IN_FLIGHT
 
 C = TypeVar("C")
 
@@ -54,6 +56,7 @@ class Cluster:
         self.topic_ids: dict[str, bytes] = {}
         """The newest id of each topic; empty if the brokers have no topic ids."""
         self._seen_ids: set[tuple[str, bytes]] = set()
+        self._partitioners: dict[str, Partitioner] = {}
         forks.protect(self)
 
     def connect(self) -> None:
@@ -67,11 +70,28 @@ class Cluster:
         def create(complete: dict[str, Any]) -> confluent_kafka.Producer:
             client = confluent_kafka.Producer(complete | changes)
             # A successor is new to the brokers, and `first_batch` has protected only the first client.
-            changes["max.in.flight.requests.per.connection"] = 1
+            changes[IN_FLIGHT] = 1
+            self._track_topics(client)
             return client
 
-        factory = self.clients(create, properties)
+        factory = self.clients(create, properties, self._note_partitions)
         return RenewingProducer(factory) if factory.files else factory.create()
+
+    def partitioners(self, client: Client, topics: Iterable[str], properties: dict[str, Any]) -> dict[str, Partitioner]:
+        """One for each of these awaited topics. They follow the metadata of the `producer` as long as it is polled."""
+        self._partitioners = {topic: Partitioner(len(self.partitions[topic]), properties) for topic in topics}
+        self._track_topics(client)
+        return self._partitioners
+
+    def _track_topics(self, client: Any) -> None:
+        """librdkafka refreshes only topics that it was asked about, and a topic may grow before its first record."""
+        for topic in self._partitioners:
+            with suppress(KafkaException):
+                client.list_topics(topic, timeout=0)
+
+    def _note_partitions(self, statistics: dict[str, Any]) -> None:
+        for topic in self._partitioners.keys() & statistics["topics"].keys():
+            self._partitioners[topic].observe(statistics["topics"][topic])
 
     def clients(
         self, cls: Callable[[dict[str, Any]], C], properties: dict[str, Any], on_statistics: Any = None

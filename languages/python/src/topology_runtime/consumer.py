@@ -7,12 +7,13 @@ and all its output is acknowledged.
 from collections.abc import Callable
 from typing import NoReturn
 
-from . import forks
+from . import forks, tuning
 from . import process as processes
 from .cluster import Cluster
 from .config import Config
+from .first_batch import GatedProducer
 from .group import Member
-from .loop_sender import LoopSender
+from .loop_sender import UNLIMITED, LoopSender
 from .process import Process
 from .processor import Handlers
 from .running import RunningService, running_loop
@@ -87,10 +88,16 @@ class _Consumer:
         self._process.has_returned.set()
 
     def _create_sender(self, limits: dict[str, int]) -> Sender:
-        config = self._process.config
+        process = self._process
+        config = process.config
         # The producer waits out an outage of any length, and the input of its records is in memory too.
         own = {"message.timeout.ms": 0, "queue.buffering.max.messages": 20_000}
+        own |= tuning.pipelining(self._cluster.round_trip, config.overrides)
         properties = config.producer(limits.values()) | own | config.overrides
-        if self._process.loop is not None:
-            return LoopSender(self._process, self._cluster, properties, limits)
-        return Sender(self._process, self._cluster.producer(properties), limits)
+        effective = properties if process.loop is None else properties | UNLIMITED
+        client = self._cluster.producer(effective)
+        if is_pipelined := tuning.is_pipelined(properties):
+            client = GatedProducer(client, self._cluster.partitioners(client, limits, effective), effective)
+        sender = LoopSender(process, client, properties, limits) if process.loop else Sender(process, client, limits)
+        sender.is_pipelined = is_pipelined
+        return sender

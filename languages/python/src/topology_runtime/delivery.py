@@ -14,11 +14,9 @@ from . import logs
 from .errors import SendError
 from .message import Record, offset_of
 from .process import Process
-from .sender import Report, failure_of
+from .sender import UNCONFIRMED, Report, failure_of
 
 T = TypeVar("T")
-
-_UNCONFIRMED = KafkaError(KafkaError._INCONSISTENT, "the broker acknowledged only a later batch, so it may be lost")
 
 
 class Delivery(NamedTuple):
@@ -98,12 +96,11 @@ class Generation:
         self.flushed: Receipt[None] = Receipt()
         self._tracker = tracker
         self._produced = tracker.process.metrics.produced
-        self._needs_offset = tracker.is_pipelined
         self.report_queued: Report = self._report_queued
         """Bound once, because an object for each queued record would keep the garbage collector busy."""
 
     def _report_queued(self, error: KafkaError | None, record: Record) -> None:
-        if error is None and not (self._needs_offset and record.offset() is None):
+        if error is None and not (self._tracker.is_pipelined and record.offset() is None):
             self._produced[record.topic()] += 1
         else:
             self._tracker.lose(self._failure(error, record))
@@ -111,7 +108,7 @@ class Generation:
 
     def report_sent(self, receipt: Receipt[Delivery], error: KafkaError | None, record: Record) -> None:
         self._tracker.receipts.discard(receipt)
-        if error is None and not (self._needs_offset and record.offset() is None):
+        if error is None and not (self._tracker.is_pipelined and record.offset() is None):
             self._produced[record.topic()] += 1
             receipt.settle(Delivery(record.partition() or 0, offset_of(record)))
         else:
@@ -119,16 +116,15 @@ class Generation:
         self.reported += 1
 
     def _failure(self, error: KafkaError | None, record: Record) -> SendError:
-        """A success without an offset is one that librdkafka has inferred, which `first_batch` shows to be unsound."""
-        return failure_of(self._tracker.process, record.topic(), _UNCONFIRMED if error is None else error)
+        return failure_of(self._tracker.process, record.topic(), UNCONFIRMED if error is None else error)
 
 
 class DeliveryTracker:
     """The records of a producer that have no report yet, and the queued ones that were lost."""
 
-    def __init__(self, process: Process, *, is_pipelined: bool) -> None:
+    def __init__(self, process: Process) -> None:
         self.process = process
-        self.is_pipelined = is_pipelined
+        self.is_pipelined = False
         self.current = Generation(self)
         self.receipts: set[Receipt[Delivery]] = set()
         self.flushing: deque[Generation] = deque()

@@ -4,23 +4,21 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from .cluster import Cluster
 from .message import HeaderList
 from .process import Process
-from .sender import Outgoing, Report, Sender
+from .sender import Client, Outgoing, Report, Sender
 
 _MAX_RECORDS = "queue.buffering.max.messages"
 _MAX_KIB = "queue.buffering.max.kbytes"
 
+UNLIMITED = {_MAX_RECORDS: 0, _MAX_KIB: 2**31 - 1}
+
 
 class LoopSender(Sender):
-    """The client's queue has no limit. Instead, the worker calls no handler while the sender `is_full`."""
+    """The client's queue is `UNLIMITED`. Instead, the worker calls no handler while the sender `is_full`."""
 
-    def __init__(
-        self, process: Process, cluster: Cluster, properties: dict[str, Any], limits: Mapping[str, int]
-    ) -> None:
-        unlimited = properties | {_MAX_RECORDS: 0, _MAX_KIB: 2**31 - 1}
-        super().__init__(process, cluster.producer(unlimited), limits)
+    def __init__(self, process: Process, client: Client, properties: dict[str, Any], limits: Mapping[str, int]) -> None:
+        super().__init__(process, client, limits)
         self._max_records = int(properties[_MAX_RECORDS]) or math.inf
         self._max_bytes = int(properties[_MAX_KIB]) << 10
         self._largest = 0

@@ -14,7 +14,7 @@ from .batch import Chunk, OpenBatch
 from .logs import log
 from .message import HeaderList, Record, offset_of
 from .process import Process
-from .sender import Outgoing, Sender
+from .sender import UNCONFIRMED, Outgoing, Sender
 
 MAX_RECORDS = 2000
 """The most records that are polled, or taken for processing, at once."""
@@ -27,6 +27,7 @@ class Segment:
 
     __slots__ = (
         "_is_suspect",
+        "_needs_offset",
         "_partition",
         "_produced",
         "_sender",
@@ -40,6 +41,7 @@ class Segment:
     def __init__(self, process: Process, sender: Sender | None, partition: "Partition", first: Record) -> None:
         self._sender, self._produced = sender, process.metrics.produced
         self._partition, self._is_suspect = partition, offset_of(first) < partition.suspect_until
+        self._needs_offset = sender is not None and sender.is_pipelined
         self.current = first
         """The handlers of all earlier records of the segment have returned."""
         self.end: int | None = None
@@ -70,11 +72,11 @@ class Segment:
             raise
 
     def report(self, error: KafkaError | None, record: Record) -> None:
-        if error is None:
+        if error is None and not (self._needs_offset and record.offset() is None):
             self._produced[record.topic()] += 1
             self.acked += 1
         elif self._sender is not None:
-            failure = self._sender.failure(record.topic(), error)
+            failure = self._sender.failure(record.topic(), UNCONFIRMED if error is None else error)
             if not (partition := self._partition).has_unwritten_output:
                 position = f"{partition.topic}[{partition.number}]"
                 log.warning("%s; the uncommitted records of %s will be processed again", failure, position)

@@ -115,6 +115,9 @@ class RenewingProducer:
         self._client.flush(timeout)
         return len(self)
 
+    def list_topics(self, topic: str, timeout: float) -> object:
+        return self._client.list_topics(topic, timeout=timeout)
+
     def __len__(self) -> int:
         with self._lock:
             return len(self._client) + len(self._unsent)

@@ -17,6 +17,9 @@ Report: TypeAlias = Callable[[KafkaError | None, Record], None]
 Outgoing: TypeAlias = tuple[str, bytes | None, bytes | None, int, int | None, HeaderList | None]
 """A topic on the cluster, key, value, partition (-1 for that of the key), timestamp and headers."""
 
+UNCONFIRMED = KafkaError(KafkaError._INCONSISTENT, "the broker acknowledged only a later batch, so it may be lost")
+"""A success without an offset is one that librdkafka has inferred, which `first_batch` shows to be unsound."""
+
 _BATCH_OVERHEAD = 128
 _HEADER_OVERHEAD = 10
 _REFUSALS = (KafkaError.MSG_SIZE_TOO_LARGE, KafkaError.INVALID_RECORD, KafkaError.INVALID_TIMESTAMP)
@@ -35,7 +38,7 @@ class Client(Protocol):
     def __len__(self) -> int: ...
 
 
-class _ClosedClient:
+class ClosedClient:
     def produce(self, *_: object) -> None:
         raise SendError("the service is closed")
 
@@ -78,6 +81,7 @@ class Sender:
     def __init__(self, process: Process, client: Client, limits: Mapping[str, int]) -> None:
         self._process, self._client, self._limits = process, client, limits
         self._produce = client.produce
+        self.is_pipelined = False
         self._lock = threading.Lock()
         self._served_at = 0.0
         process.metrics.produced.update(dict.fromkeys(limits, 0))
@@ -110,8 +114,12 @@ class Sender:
 
     def _flush(self, topic: str) -> None:
         self._check_shutdown(topic)
+        self.flush(0.05)
+
+    def flush(self, timeout: float) -> None:
+        """Serves reports until none is pending. Meanwhile, no record waits for `linger.ms`."""
         with self._lock:
-            self._client.flush(0.05)
+            self._client.flush(timeout)
 
     def _check_shutdown(self, topic: str) -> None:
         if time.monotonic() > self._process.stopping_since + FLUSH_TIMEOUT:
@@ -150,7 +158,7 @@ class Sender:
 
     def close(self) -> None:
         """Destroys the client, which in older versions has no method for that."""
-        self._client = _ClosedClient()
+        self._client = ClosedClient()
         self._produce = self._client.produce
 
     def __len__(self) -> int:

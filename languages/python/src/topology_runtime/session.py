@@ -10,7 +10,7 @@ from typing import Any
 
 from confluent_kafka import KafkaException
 
-from . import forks
+from . import forks, tuning
 from .cluster import Cluster
 from .delivery import Delivery, DeliveryTracker, Receipt
 from .errors import SendError, ServiceError, describe
@@ -21,7 +21,6 @@ from .topic import Binding
 
 POLL_INTERVAL = 0.05
 
-_IN_FLIGHT = "max.in.flight.requests.per.connection"
 _SERVE_EVERY = 500
 _CONNECT_GRACE = 2.0
 """How long after the start of a connection attempt a fork waits for its end."""
@@ -41,9 +40,13 @@ class Session:
         self._bindings = bindings
         self._limits = {binding.name: binding.topic.max_message_bytes for binding in bindings}
         self._properties = process.config.producer(self._limits.values())
-        if _IN_FLIGHT not in process.config.overrides:
-            self._properties[_IN_FLIGHT] = max_in_flight
-        self.tracker = DeliveryTracker(process, is_pipelined=str(self._properties[_IN_FLIGHT]) != "1")
+        if tuning.IN_FLIGHT not in process.config.overrides:
+            self._properties[tuning.IN_FLIGHT] = max_in_flight
+        self.tracker = DeliveryTracker(process)
+        self._is_distant = False
+        """If so, a flush can end a first batch at any time, so that batch has only one record."""
+        self._lingers = False
+        """Whether `linger.ms` was raised, so that a caller who waits needs a flush."""
         self._sender: Sender | None = None
         self._routes: dict[str, Client | FirstBatchGate] = {}
         self._gates: list[FirstBatchGate] = []
@@ -154,27 +157,43 @@ class Session:
         cluster = Cluster(self.process)
         try:
             client = cluster.producer(self._properties)
-            with self._lock:
-                if self._is_closing:
-                    return
-                self._sender = Sender(self.process, client, self._limits)
+            if not self._adopt(client):
+                return
             if not self.has_schemas:
                 cluster.look_up(self._bindings, is_required=True)
                 self.has_schemas = True
             cluster.await_topics([*self._limits])
-            self._open(client, cluster.partitions)
+            if not tuning.is_pipelined(self._properties):
+                cluster.measure_round_trip()
+            if changes := tuning.pipelining(cluster.round_trip, self.process.config.overrides):
+                self._properties |= changes
+                self._is_distant = True
+                self._lingers = "linger.ms" in changes
+                client = cluster.producer(self._properties)
+                self._adopt(client)
+            self._open(client, cluster)
         finally:
             cluster.close_admin()
             _connecting.discard(self)
 
-    def _open(self, client: Client, partitions: dict[str, list[int]]) -> None:
+    def _adopt(self, client: Client) -> bool:
+        """Makes this the client that is served, unless the session is closing."""
+        with self._lock:
+            if not self._is_closing:
+                self._sender = Sender(self.process, client, self._limits)
+            return not self._is_closing
+
+    def _open(self, client: Client, cluster: Cluster) -> None:
         with self._lock:
             if self._is_closing:
                 return
-            self._routes = dict.fromkeys(partitions, client)
+            self._routes = dict.fromkeys(self._limits, client)
+            self.tracker.is_pipelined = tuning.is_pipelined(self._properties)
             if self.tracker.is_pipelined:
-                self._gates = [FirstBatchGate(client.produce, len(it), self._properties) for it in partitions.values()]
-                self._routes = dict(zip(partitions, self._gates, strict=True))
+                properties = self._properties | ({"linger.ms": 0} if self._is_distant else {})
+                partitioners = cluster.partitioners(client, self._limits, properties)
+                self._gates = [FirstBatchGate(client.produce, it, properties) for it in partitioners.values()]
+                self._routes = dict(zip(partitioners, self._gates, strict=True))
             self.is_open = True
         self.process.started()
         self.startup_ended.set()
@@ -198,7 +217,9 @@ class Session:
         """Blocks in the client only while a caller or a record waits for a report."""
         self._wakeup.clear()
         if self.tracker.receipts or self.tracker.flushing or any(gate.held for gate in self._gates):
-            self.serve(POLL_INTERVAL)
+            if self._lingers and self._sender is not None:
+                self._sender.flush(POLL_INTERVAL)
+            self.serve(0 if self._lingers else POLL_INTERVAL)
             # Under gevent, the callers run only if this thread yields.
             time.sleep(0)
             return

@@ -1,4 +1,4 @@
-"""Derives the sizes of fetches from the round-trip time to the brokers.
+"""Derives the sizes of fetches and the requests in flight from the round-trip time to the brokers.
 
 librdkafka reads its properties once, so they follow from a measurement at startup. `TOPOLOGY_KAFKA_*` overrides each.
 """
@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+
+IN_FLIGHT = "max.in.flight.requests.per.connection"
 
 _MAX_BUDGET = 64 << 20
 _MEMORY_LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
@@ -19,6 +21,9 @@ _MAX_FETCH = 1 << 20
 _MAX_RESPONSES = 3 << 20
 _PARTITIONS_PER_FETCH = 32
 """Brokers fill a response in the order of the request, so it must have room for many partitions."""
+_PIPELINING_FROM = 0.008
+"""Below this round-trip time, larger batches make up for a single request in flight."""
+_MAX_LINGER_MS = 250
 
 
 def memory_budget() -> int:
@@ -47,3 +52,20 @@ def prefetching(round_trip: float, partitions: int, brokers: int, overrides: Map
         # The sizes of the partitions no longer bound the responses, of which each broker sends one at a time.
         sizes["fetch.max.bytes"] = max(min(window, _MAX_RESPONSES) // brokers, _MAX_FETCH)
     return {name: size for name, size in sizes.items() if name not in overrides}
+
+
+def pipelining(round_trip: float, overrides: Mapping[str, str]) -> dict[str, Any]:
+    """The producer properties that must change for distant brokers.
+
+    librdkafka sends no batch while another of its partition is in flight, and spins from the end of `linger.ms` until
+    the acknowledgement. So records linger for a little more than a round trip.
+    """
+    if round_trip < _PIPELINING_FROM or IN_FLIGHT in overrides:
+        return {}
+    linger = min(int(round_trip * 1000) + 10, _MAX_LINGER_MS)
+    # librdkafka refuses a timeout that is shorter than `linger.ms`.
+    return {IN_FLIGHT: 5} | ({} if overrides.keys() & {"linger.ms", "message.timeout.ms"} else {"linger.ms": linger})
+
+
+def is_pipelined(properties: Mapping[str, Any]) -> bool:
+    return str(properties[IN_FLIGHT]) != "1"
