@@ -244,16 +244,15 @@ impl<H: EngineTask> Worker<H> {
         if let Some(batch) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(batch).await;
         }
-        // A stateful processor's task commits once even without records, to checkpoint offsets that were reset,
-        // recovered, or committed by an earlier release.
-        let needs_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
         // The position of the queue is past the held records, so it must not be committed before them.
         let batch_due = self.held.due().filter(|_| has_room);
         if has_room
             && lingers.is_none()
             && batch_due.is_none()
             && !self.savepoint.is_stopped()
-            && (needs_checkpoint || self.has_moved_without_records() || self.task.needs_commit(&mut self.task_state))
+            && (self.needs_checkpoint()
+                || self.has_moved_without_records()
+                || self.task.needs_commit(&mut self.task_state))
         {
             Box::pin(self.commit_without_records()).await?;
         }

@@ -80,6 +80,14 @@ impl<H: EngineTask> Worker<H> {
         if batch.ends().next().is_none() { Ok(()) } else { self.submit(batch).await }
     }
 
+    /// A stateful processor's task commits each input once even without records, to checkpoint offsets that were reset,
+    /// recovered, or committed by an earlier release. Merged inputs get their positions one by one, with their first fetch.
+    pub(super) fn needs_checkpoint(&self) -> bool {
+        let mut inputs = self.record_queue.positions().into_iter().zip(&self.sent);
+        self.partition_state().checkpointer.is_some()
+            && inputs.any(|(position, sent)| position.is_some() && sent.is_none())
+    }
+
     /// Whether an input has passed transaction markers since its last transaction.
     pub(super) fn has_moved_without_records(&self) -> bool {
         let mut inputs = self.record_queue.positions().into_iter().zip(&self.sent).zip(&self.partition_states);
