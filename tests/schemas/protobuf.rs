@@ -48,8 +48,15 @@ fn row(rule: &str) -> &'static rows::Row {
 }
 
 /// The verdict that the table predicts from Apicurio for these differences.
-fn predicted(found: &[Difference]) -> Expected {
-    found.iter().map(|one| row(one.rule.name).2).max().unwrap_or(Expected::Accepts)
+fn predicted(pair: &Pair, found: &[Difference]) -> Expected {
+    let checked = found.iter().filter(|one| !is_enum_reservation(pair, one));
+    checked.map(|one| row(one.rule.name).2).max().unwrap_or(Expected::Accepts)
+}
+
+/// Apicurio checks the reserved numbers of messages, but not those of enums.
+fn is_enum_reservation(pair: &Pair, difference: &Difference) -> bool {
+    let name = difference.path.rsplit('/').next().unwrap_or_default();
+    difference.rule.name == "RESERVED_NUMBER_USED" && pair.writer.contains(&format!("enum {name} {{"))
 }
 
 fn summary(found: &[Difference]) -> Vec<String> {
@@ -80,7 +87,7 @@ fn agrees_with_apicurio_except_in_known_cases() {
             Verdict::Rejects(_) => Expected::Rejects,
             Verdict::Fails(error) => panic!("{error}: {pair:?}"),
         };
-        let predicted = predicted(&found);
+        let predicted = predicted(pair, &found);
         let is_breaking = found.iter().any(|one| one.effect == Effect::Breaking);
         agreed += usize::from(is_breaking == (peer == Expected::Rejects));
         decided += usize::from(predicted != Expected::Either);
