@@ -10,6 +10,8 @@
 
 mod window;
 
+pub(crate) use window::QUEUED_OVERHEAD;
+
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};

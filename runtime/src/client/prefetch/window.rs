@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use crate::librdkafka::QueueReading;
 
 /// The bytes that a record takes besides its content: in librdkafka's queue, and roughly in a response.
-const QUEUED_OVERHEAD: usize = 300;
+pub(crate) const QUEUED_OVERHEAD: usize = 300;
 const WIRE_OVERHEAD: usize = 32;
 /// The record size of a client from which nothing has been taken.
 const ASSUMED_RECORD_BYTES: usize = 4096;

@@ -5,11 +5,10 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use crate::client::prefetch::QUEUED_OVERHEAD;
 use crate::engine::queue::Records;
 
 const MAX_BYTES: usize = 24 << 20;
-/// What librdkafka allocates for a fetched record besides its key and value.
-const RECORD_OVERHEAD: usize = 300;
 
 static RETAINED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
@@ -20,7 +19,7 @@ impl RetainedInput {
     pub(super) fn of(records: &Records) -> Self {
         let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
         let records = (0..records.len()).filter_map(|index| records.get(index)?.ok());
-        let bytes = records.map(|raw| RECORD_OVERHEAD + length(raw.key) + length(raw.value)).sum();
+        let bytes = records.map(|raw| QUEUED_OVERHEAD + length(raw.key) + length(raw.value)).sum();
         RETAINED_BYTES.fetch_add(bytes, Ordering::Relaxed);
         Self(bytes)
     }
