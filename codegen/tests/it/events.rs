@@ -135,6 +135,7 @@ fn with_oracle() -> Workspace {
     let dependencies = [
         codec(),
         "awkward-events = { path = \"../events\", features = [\"serde\"] }".to_owned(),
+        "fastrand = \"2\"".to_owned(),
         "serde = \"1\"".to_owned(),
         "serde_json = { version = \"1\", features = [\"float_roundtrip\"] }".to_owned(),
         "apache-avro = { version = \"=0.22.0\", default-features = false }".to_owned(),

@@ -8,7 +8,7 @@ use crate::workspace::{Workspace, files, load, repository};
 
 /// The dependencies on the reference implementations that the generated code is compared with.
 const PEERS: &str = "prost-reflect = { version = \"0.16.5\", features = [\"serde\"] }\nserde = \"1\"\nprotox = \"0.10.0\"\n\
-                     jsonschema = { version = \"0.61\", default-features = false }\n";
+                     jsonschema = { version = \"0.61\", default-features = false }\nfastrand = \"2\"\n";
 
 fn project() -> Vec<File> {
     files(&load(&repository().join("codegen/tests/projects/formats/topology.yaml")))

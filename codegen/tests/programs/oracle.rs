@@ -58,7 +58,7 @@ where
     let reader = apache_avro::reader::datum::GenericDatumReader::builder(&schema).build().expect("a reader");
     let mut reused: Option<T> = None;
     for seed in 0..ROUNDS {
-        let mut random = Random { state: seed + 1, names: &names, size: 40 };
+        let mut random = Random { rng: fastrand::Rng::with_seed(seed), names: &names, size: 40 };
         let original = random.value(&schema);
         let bytes = writer.write_value_to_vec(original.clone()).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
         let ours: T = from_bytes(&bytes).unwrap_or_else(|error| panic!("{}: {error} in {bytes:?}", T::NAME));
@@ -98,7 +98,7 @@ fn survives_corruption<T: Record + Viewable>(bytes: &[u8], reused: &mut T, rando
         let mut damaged = bytes.to_vec();
         if !damaged.is_empty() {
             let at = random.below(damaged.len() as u64) as usize;
-            damaged[at] = random.next() as u8;
+            damaged[at] = random.rng.u8(..);
         }
         survives(&damaged);
     }
@@ -128,21 +128,15 @@ fn collect_names(schema: &Schema, names: &mut Names) {
 
 /// A small deterministic generator of values.
 struct Random<'a> {
-    state: u64,
+    rng: fastrand::Rng,
     names: &'a HashMap<Name, Schema>,
     /// The remaining budget for collections and unions. Once it is spent they stay minimal, so that recursion ends.
     size: u32,
 }
 
 impl Random<'_> {
-    fn next(&mut self) -> u64 {
-        self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        let mixed = self.state ^ (self.state >> 33);
-        mixed.wrapping_mul(0xff51_afd7_ed55_8ccd) >> 7
-    }
-
     fn below(&mut self, count: u64) -> u64 {
-        self.next() % count
+        self.rng.u64(..count)
     }
 
     fn take(&mut self) -> bool {
@@ -154,8 +148,7 @@ impl Random<'_> {
     /// A number of random bit length.
     fn long(&mut self) -> i64 {
         let bits = self.below(64);
-        let number = (self.next() as i64) << 7 ^ self.next() as i64;
-        number >> bits
+        self.rng.i64(..) >> bits
     }
 
     fn text(&mut self) -> String {
@@ -165,7 +158,7 @@ impl Random<'_> {
     }
 
     fn bytes(&mut self, length: usize) -> Vec<u8> {
-        (0..length).map(|_| self.next() as u8).collect()
+        (0..length).map(|_| self.rng.u8(..)).collect()
     }
 
     fn decimal(&mut self, schema: &DecimalSchema) -> Value {

@@ -17,7 +17,7 @@ const ROUNDS: usize = 300;
 
 fn main() {
     let folder = std::env::var("SCHEMAS").expect("SCHEMAS is a folder");
-    let mut rng = Rng(0x9E37_79B9_7F4A_7C15);
+    let mut rng = Rng(fastrand::Rng::with_seed(0));
     protobuf::<events::Awkward>(&folder, "awkward.proto", &mut rng);
     protobuf::<events::Legacy>(&folder, "legacy.proto", &mut rng);
     protobuf::<events::Customer>(&folder, "customer.proto", &mut rng);
@@ -130,12 +130,14 @@ fn resolved<'a>(root: &'a Json, schema: &'a Json) -> &'a Json {
 /// Every double round-trips bit for bit.
 fn doubles(rng: &mut Rng) {
     for round in 0..100_000 {
-        let bits = if round % 2 == 0 { rng.next() } else { (rng.next() >> 12) | 0x3FE0_0000_0000_0000 };
+        let bits = if round % 2 == 0 { rng.0.u64(..) } else { (rng.0.u64(..) >> 12) | 0x3FE0_0000_0000_0000 };
         let number = f64::from_bits(bits);
         if !number.is_finite() {
             continue;
         }
-        let text = format!(r#"{{"id":"","at":0,"button":"left","target":{{"name":"","children":[]}},"position":[{number:e}],"weights":{{"x":{number:?}}}}}"#);
+        let text = format!(
+            r#"{{"id":"","at":0,"button":"left","target":{{"name":"","children":[]}},"position":[{number:e}],"weights":{{"x":{number:?}}}}}"#
+        );
         let click = events::Click::read(0, text.as_bytes()).expect("it is a click");
         let weight = click.weights.as_ref().and_then(|weights| weights.get("x")).expect("it is there");
         assert_eq!(weight.to_bits(), bits, "{text}");
@@ -161,19 +163,12 @@ fn normalized(value: &Json) -> Json {
     }
 }
 
-/// A xorshift generator, which gives the same numbers on every machine.
-struct Rng(u64);
+/// A seeded generator of values.
+struct Rng(fastrand::Rng);
 
 impl Rng {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0
-    }
-
     fn below(&mut self, end: usize) -> usize {
-        (self.next() % end as u64) as usize
+        self.0.usize(..end)
     }
 
     fn text(&mut self) -> String {

@@ -40,7 +40,8 @@ const WINDOWS: [&str; 4] = ["tumbling: 1m", "hopping: 2m, every: 1m", "sliding: 
 
 /// A seeded generator of stages.
 pub(super) struct StageGenerator<'n> {
-    state: u64,
+    seed: u64,
+    rng: fastrand::Rng,
     names: &'n [String],
 }
 
@@ -53,28 +54,20 @@ struct Input<'t> {
 
 impl<'n> StageGenerator<'n> {
     pub(super) fn new(seed: u64, names: &'n [String]) -> Self {
-        Self { state: seed, names }
-    }
-
-    /// A random number below `end`. It uses `SplitMix64`, with which the default seeds cover every operator.
-    fn below(&mut self, end: usize) -> usize {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        usize::try_from(mixed >> 32).expect("32 bits fit") % end
+        Self { seed, rng: fastrand::Rng::with_seed(seed), names }
     }
 
     fn one_in(&mut self, count: usize) -> bool {
-        self.below(count) == 0
+        self.rng.usize(..count) == 0
     }
 
     fn pick<T: Clone>(&mut self, items: &[T]) -> Option<T> {
-        (!items.is_empty()).then(|| items[self.below(items.len())].clone())
+        (!items.is_empty()).then(|| items[self.rng.usize(..items.len())].clone())
     }
 
     /// The operators of a flow, in the order in which they are added. About one flow in five is stateless.
     pub(super) fn operators(&mut self) -> Vec<&'static str> {
-        if self.state % 5 == 4 {
+        if self.seed % 5 == 4 {
             let stateless =
                 ["source", "global", "filter", "else", "map", "key_by", "flat_map", "merge", "enrich", "peek", "sink"];
             return stateless.repeat(3);
@@ -181,7 +174,7 @@ impl<'n> StageGenerator<'n> {
 
     fn join(&mut self, from: Input<'_>, other: Input<'_>) -> Option<String> {
         let (kind, into) = (self.pick(&["inner", "inner", "left", "left", "outer"])?, self.pick(&VALUES)?);
-        let map = match self.below(3) {
+        let map = match self.rng.usize(..3) {
             0 if !other.is_opaque() && !from.is_opaque() && other.value() == "narrow" && kind == "inner" => {
                 "{ name: other.name, row: other }, into: wide".to_owned()
             }
@@ -248,7 +241,7 @@ impl<'n> StageGenerator<'n> {
     fn sink(&mut self, from: Input<'_>, flow: &mut Flow) -> Option<String> {
         let cleanup = self.pick(&["compact", "delete"])?;
         let topic = flow.topic("2-type", [from.key(), from.value()], cleanup);
-        Some(match self.below(6) {
+        Some(match self.rng.usize(..6) {
             0 => format!("sink: {topic}, headers: {{ key: '{}' }}", self.variable(from)?),
             1 => format!("sink: {topic}, partition: '{}'", self.variable(from)?),
             2 => {
