@@ -104,7 +104,7 @@ pub(crate) fn show(plan: &Plan, target: &Target, format: Format, terminal: Termi
     }
     // stdout is reserved for the JSON report, but the target and the risks are always shown.
     terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
-    let is_urgent = |notice: &&Notice| matches!(notice, Notice::Partial { .. } | Notice::EncodingChanges { .. });
+    let is_urgent = |notice: &&Notice| matches!(notice, Notice::Partial { .. } | Notice::EncodingChanges(_));
     for notice in plan.notices.iter().filter(is_urgent) {
         terminal.report(&notice.to_string());
     }

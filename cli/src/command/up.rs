@@ -229,11 +229,11 @@ impl Job<'_> {
                     | Notice::SourceTruncated { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }
-                    | Notice::Database { .. }
-                    | Notice::EncodingChanges { .. }
+                    | Notice::Database(_)
+                    | Notice::EncodingChanges(_)
                     | Notice::AbandonedTopicNotChecked { .. }
                     | Notice::UsersNotCompared { .. }
-                    | Notice::ConnectorKeysUnknown { .. }
+                    | Notice::ConnectorKeysUnknown(_)
             )
         };
         // On a local cluster, `up` drains such a topic.

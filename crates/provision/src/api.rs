@@ -131,6 +131,9 @@ pub mod plan {
     pub use crate::model::problem::Problem;
     pub use crate::resource::change::*;
     pub use crate::resource::notice::Notice;
+    pub use crate::resource::notice::connectors::{DatabaseWarning, UnknownConnectorKeys};
+    pub use crate::resource::notice::encodings::{ChangedEncoding, UncheckedEncodings};
+    pub use crate::resource::notice::teams::{AffectedReader, ForeignTopicAcls, SharedSubjects, UnaffectedReader};
     pub use crate::resource::ownership::external::ExternalUses;
     pub use crate::resource::ownership::origin::Origin;
     pub use crate::resource::ownership::{ClaimRepair, PlannedClaim};

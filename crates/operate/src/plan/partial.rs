@@ -95,7 +95,7 @@ pub(super) fn restrict(request: &PlanRequest<'_>, selection: &Selection, plan: &
         | Notice::StateMustMove { processor, .. } => is_affected(processor),
         Notice::PathChanged { processors, .. } => processors.iter().any(|name| is_affected(name)),
         Notice::StateSchemaChanged { service, .. } => registers || is_affected(service),
-        Notice::EncodingChanges { topic, .. } => registers || selection.has_topic(topic),
+        Notice::EncodingChanges(encoding) => registers || selection.has_topic(&encoding.topic),
         _ => true,
     });
     marks.retain(is_affected);

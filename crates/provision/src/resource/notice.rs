@@ -1,5 +1,11 @@
 //! The information in a plan that needs no step. `text` has the wording.
+//!
+//! Released variants must keep their fields here. A new variant wraps a struct in the module for its area, which gives
+//! the same JSON.
 
+pub(crate) mod connectors;
+pub(crate) mod encodings;
+pub(crate) mod teams;
 pub(crate) mod methods;
 mod text;
 
@@ -314,13 +320,7 @@ pub enum Notice {
         why: String,
     },
     /// A connector gets keys that its class does not declare, but may read.
-    #[non_exhaustive]
-    ConnectorKeysUnknown {
-        /// The connector.
-        connector: String,
-        /// A line for each key.
-        keys: Vec<String>,
-    },
+    ConnectorKeysUnknown(connectors::UnknownConnectorKeys),
     /// Resources of a kind that the summary of a plan does not count are unchanged.
     Unchanged {
         /// The plural of the kind, capitalised.
@@ -400,21 +400,9 @@ pub enum Notice {
         why: String,
     },
     /// The manifest declares another encoding than the records of a topic have, although no step changes it.
-    #[non_exhaustive]
-    EncodingChanges {
-        /// The topic.
-        topic: String,
-        /// `key` or `value`.
-        side: String,
-        /// The change, its consequences and a remedy, in full sentences.
-        risk: String,
-    },
+    EncodingChanges(encodings::ChangedEncoding),
     /// The last records of these topics were not read in time, so their encoding was compared only with the registry.
-    #[non_exhaustive]
-    EncodingsNotChecked {
-        /// Their names, sorted.
-        topics: Vec<String>,
-    },
+    EncodingsNotChecked(encodings::UncheckedEncodings),
     /// An external topic is declared as compacted, but is not.
     ExternalNotCompacted {
         /// The topic.
@@ -452,57 +440,15 @@ pub enum Notice {
         topics: Vec<String>,
     },
     /// Another manifest declares subjects that the plan changes.
-    #[non_exhaustive]
-    SubjectsDeclaredByOther {
-        /// The name of its topology.
-        manifest: String,
-        /// The subjects, sorted.
-        subjects: Vec<String>,
-    },
+    SubjectsDeclaredByOther(teams::SharedSubjects),
     /// The plan creates ACLs that match topics of another manifest.
-    #[non_exhaustive]
-    AclsOnTopicsOfOther {
-        /// The name of its topology.
-        manifest: String,
-        /// The topics, sorted.
-        topics: Vec<String>,
-        /// Each ACL as a sentence without a period.
-        acls: Vec<String>,
-    },
+    AclsOnTopicsOfOther(teams::ForeignTopicAcls),
     /// Another manifest cannot read the records of a new schema.
-    #[non_exhaustive]
-    ReaderBroken {
-        /// The name of its topology.
-        manifest: String,
-        /// The topic that it declares.
-        topic: String,
-        /// The subject that gets a new version.
-        subject: Subject,
-        /// The reason.
-        why: String,
-    },
+    ReaderBroken(teams::AffectedReader),
     /// Another manifest may be unable to read the records of a new schema correctly.
-    #[non_exhaustive]
-    ReaderUncertain {
-        /// The name of its topology.
-        manifest: String,
-        /// The topic that it declares.
-        topic: String,
-        /// The subject that gets a new version.
-        subject: Subject,
-        /// The reason.
-        why: String,
-    },
+    ReaderUncertain(teams::AffectedReader),
     /// Another manifest can read the records of a new schema.
-    #[non_exhaustive]
-    ReaderUnaffected {
-        /// The name of its topology.
-        manifest: String,
-        /// The topic that it declares.
-        topic: String,
-        /// The subject that gets a new version.
-        subject: Subject,
-    },
+    ReaderUnaffected(teams::UnaffectedReader),
     /// An edit applies to a state store only from now on, unless that store is backfilled.
     #[non_exhaustive]
     BackfillAvailable {
@@ -526,15 +472,7 @@ pub enum Notice {
         needs_savepoint: bool,
     },
     /// A finding about the database of a connector, which does not block the plan.
-    #[non_exhaustive]
-    Database {
-        /// What was found, with the names of the connectors.
-        what: String,
-        /// Why it matters, as a sentence.
-        why: String,
-        /// What to do.
-        help: String,
-    },
+    Database(connectors::DatabaseWarning),
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
         /// The needed ACL, as a sentence without a period.

@@ -8,6 +8,7 @@ use crate::resource::Claimed;
 use crate::resource::acl::index::AclIndex;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::notice::teams::{AffectedReader, ForeignTopicAcls, SharedSubjects, UnaffectedReader};
 use crate::resource::ownership::external::{EXTERNAL_SCHEMAS, ExternalUse};
 use crate::resource::step::Findings;
 use crate::resource::subject::contracts;
@@ -39,11 +40,11 @@ impl Ownership<'_> {
             }
         }
         for (manifest, (topics, acls)) in owners {
-            findings.notices.push(Notice::AclsOnTopicsOfOther {
+            findings.notices.push(Notice::AclsOnTopicsOfOther(ForeignTopicAcls {
                 manifest: manifest.clone(),
                 topics,
                 acls: Vec::from_iter(acls),
-            });
+            }));
         }
     }
 
@@ -59,14 +60,14 @@ impl Ownership<'_> {
             for (manifest, topic, impact) in self.impacts(change.subject.as_str()) {
                 let subject = change.subject.clone();
                 findings.notices.push(match impact {
-                    ReaderImpact::Unaffected => Notice::ReaderUnaffected { manifest, topic, subject },
-                    ReaderImpact::Uncertain(why) => Notice::ReaderUncertain { manifest, topic, subject, why },
+                    ReaderImpact::Unaffected => Notice::ReaderUnaffected(UnaffectedReader { manifest, topic, subject }),
+                    ReaderImpact::Uncertain(why) => Notice::ReaderUncertain(AffectedReader { manifest, topic, subject, why }),
                     ReaderImpact::Broken(why) => {
                         step.risks.push(format!(
                             "This schema breaks manifest `{manifest}`, which reads topic `{topic}`: {why}. That team must \
                              update its schema and deploy before your producers do."
                         ));
-                        Notice::ReaderBroken { manifest, topic, subject, why }
+                        Notice::ReaderBroken(AffectedReader { manifest, topic, subject, why })
                     }
                 });
             }
@@ -115,10 +116,10 @@ impl Ownership<'_> {
             }
         }
         for (manifest, subjects) in affected {
-            findings.notices.push(Notice::SubjectsDeclaredByOther {
+            findings.notices.push(Notice::SubjectsDeclaredByOther(SharedSubjects {
                 manifest: manifest.clone(),
                 subjects: Vec::from_iter(subjects),
-            });
+            }));
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::engine::runs::revisions::revision_risk;
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::notice::encodings::ChangedEncoding;
 use crate::resource::step::Step;
 use crate::text::{Paint, line};
 
@@ -55,7 +56,7 @@ impl Plan {
     ) -> String {
         let mut text = self.header(review);
         let encodings = self.notices.iter().filter_map(|notice| match notice {
-            Notice::EncodingChanges { risk, .. } => Some(escape(risk)),
+            Notice::EncodingChanges(ChangedEncoding { risk, .. }) => Some(escape(risk)),
             _ => None,
         });
         let all_risks =
@@ -64,7 +65,7 @@ impl Plan {
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
         // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
-        let notices = notices.filter(|notice| !matches!(notice, Notice::EncodingChanges { .. }));
+        let notices = notices.filter(|notice| !matches!(notice, Notice::EncodingChanges(_)));
         let (others, notices): (Vec<_>, Vec<_>) = notices.partition(|notice| notice.affects_other_manifest());
         let others: Vec<String> = others.iter().map(ToString::to_string).collect();
         let mut affected = String::new();

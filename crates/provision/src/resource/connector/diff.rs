@@ -15,6 +15,7 @@ use crate::model::reply::Reply;
 use crate::resource::Claimed;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::notice::connectors::DatabaseWarning;
 use crate::resource::ownership::Claims;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, REMOVED, Step};
@@ -144,7 +145,7 @@ impl Comparison<'_> {
             return Some(step);
         };
         let what = format!("connector `{name}`: some of its tables are not in sync");
-        findings.notices.push(Notice::Database { what, why: why.to_owned(), help });
+        findings.notices.push(Notice::Database(DatabaseWarning { what, why: why.to_owned(), help }));
         None
     }
 

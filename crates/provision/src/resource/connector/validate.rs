@@ -20,6 +20,7 @@ use crate::model::error::{Error, Reason};
 use crate::model::problem::Problem;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
+use crate::resource::notice::connectors::UnknownConnectorKeys;
 use crate::resource::step::Step;
 
 /// The problems of the steps. A step that would reveal a password is removed, because its problem blocks the plan anyway.
@@ -146,8 +147,8 @@ impl Check {
         let passwords = self.literal_passwords(&validation);
         let reveals = (!passwords.is_empty()).then(|| name.clone());
         let UnknownKeys { misspelt, others } = UnknownKeys::of(&self.change, &self.after, &validation);
-        let notice =
-            (!others.is_empty()).then(|| Notice::ConnectorKeysUnknown { connector: name.clone(), keys: others });
+        let notice = (!others.is_empty())
+            .then(|| Notice::ConnectorKeysUnknown(UnknownConnectorKeys { connector: name.clone(), keys: others }));
         let problems = [
             self.problem(
                 format!("the manifest contains a password of connector `{name}` in plain text"),

@@ -3,6 +3,8 @@
 use topology::compatibility::internal::StoreChange;
 
 use super::Notice;
+use super::connectors::DatabaseWarning;
+use super::encodings::{ChangedEncoding, UncheckedEncodings};
 use crate::resource::acl::model::NO_AUTHORIZER;
 
 /// Creates a [`Notice::BackfillAvailable`].
@@ -12,7 +14,7 @@ pub fn backfill_available(processor: &str, reach: Vec<String>) -> Notice {
 
 /// Creates a [`Notice::Database`].
 pub fn database_notice(what: String, why: &str, help: String) -> Notice {
-    Notice::Database { what, why: why.to_owned(), help }
+    Notice::Database(DatabaseWarning { what, why: why.to_owned(), help })
 }
 
 /// Creates a [`Notice::StoreChanged`].
@@ -41,12 +43,12 @@ pub fn path_changed(mut processors: Vec<String>, effects: Vec<String>, conflicts
 impl Notice {
     /// Creates a [`Notice::EncodingsNotChecked`].
     pub fn encodings_not_checked(topics: Vec<String>) -> Self {
-        Self::EncodingsNotChecked { topics }
+        Self::EncodingsNotChecked(UncheckedEncodings { topics })
     }
 
     /// Creates a [`Notice::EncodingChanges`].
     pub fn encoding_changes(topic: &str, side: topology::ir::Side, risk: String) -> Self {
-        Self::EncodingChanges { topic: topic.to_owned(), side: side.as_str().to_owned(), risk }
+        Self::EncodingChanges(ChangedEncoding { topic: topic.to_owned(), side: side.as_str().to_owned(), risk })
     }
 
     /// Whether this notice names another manifest that the plan affects.
@@ -54,11 +56,11 @@ impl Notice {
         matches!(
             self,
             Self::DeclaredByOther { .. }
-                | Self::SubjectsDeclaredByOther { .. }
-                | Self::AclsOnTopicsOfOther { .. }
-                | Self::ReaderBroken { .. }
-                | Self::ReaderUncertain { .. }
-                | Self::ReaderUnaffected { .. }
+                | Self::SubjectsDeclaredByOther(_)
+                | Self::AclsOnTopicsOfOther(_)
+                | Self::ReaderBroken(_)
+                | Self::ReaderUncertain(_)
+                | Self::ReaderUnaffected(_)
         )
     }
 

@@ -3,6 +3,9 @@
 use std::fmt::Display;
 
 use super::Notice;
+use super::connectors::{DatabaseWarning, UnknownConnectorKeys};
+use super::encodings::{ChangedEncoding, UncheckedEncodings};
+use super::teams::{AffectedReader, ForeignTopicAcls, SharedSubjects, UnaffectedReader};
 use crate::model::run::{Invocation, RunId};
 use crate::text::{in_line, listed};
 
@@ -35,7 +38,7 @@ impl Display for Notice {
         Notice::NotValidated { topics, why } => {
             format!("Not validated by the brokers ({why}): {}", in_line(topics))
         }
-        Notice::Database { what, why, help } => format!("Warning for {what}\n    {why}\n    help: {help}"),
+        Notice::Database(DatabaseWarning { what, why, help }) => format!("Warning for {what}\n    {why}\n    help: {help}"),
         Notice::AclsNotOwned { acls } => {
             format!("Not declared and not known to be created by this manifest, so `--delete` keeps these ACLs:\n    {}", listed(acls))
         }
@@ -100,7 +103,7 @@ impl Display for Notice {
         Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
         Notice::NotCompared { resources, why } => format!("{resources} are not compared: {why}"),
         Notice::Unchanged { resources, count } => format!("{resources} that are as declared: {count}"),
-        Notice::ConnectorKeysUnknown { connector, keys } => format!(
+        Notice::ConnectorKeysUnknown(UnknownConnectorKeys { connector, keys }) => format!(
             "Keys of connector `{connector}` that are not validated, because its class does not list them:\n    {}",
             listed(keys)
         ),
@@ -222,8 +225,8 @@ impl Display for Notice {
         Notice::AbandonedTopicNotChecked { processor, topic, why, help } => format!(
             "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
         ),
-        Notice::EncodingChanges { risk, .. } => format!("! risk: {risk}"),
-        Notice::EncodingsNotChecked { topics } => {
+        Notice::EncodingChanges(ChangedEncoding { risk, .. }) => format!("! risk: {risk}"),
+        Notice::EncodingsNotChecked(UncheckedEncodings { topics }) => {
             format!("Not checked for keys that move, because their records were not read in time: {}", in_line(topics))
         }
         Notice::ExternalNotVerified { things, why } => format!("External, and not verified ({why}): {}", in_line(things)),
@@ -243,19 +246,19 @@ impl Display for Notice {
              record of them that the topic still has",
             in_line(&versions.iter().map(ToString::to_string).collect::<Vec<_>>())
         ),
-        Notice::SubjectsDeclaredByOther { manifest, subjects } => {
+        Notice::SubjectsDeclaredByOther(SharedSubjects { manifest, subjects }) => {
             format!("Subjects that this plan changes, and that manifest {manifest} also declares: {}", in_line(subjects))
         }
-        Notice::AclsOnTopicsOfOther { manifest, topics, acls } => {
+        Notice::AclsOnTopicsOfOther(ForeignTopicAcls { manifest, topics, acls }) => {
             format!("Changes the access to topics that manifest {manifest} owns ({}): {}", in_line(topics), in_line(acls))
         }
-        Notice::ReaderBroken { manifest, topic, subject, why } => {
+        Notice::ReaderBroken(AffectedReader { manifest, topic, subject, why }) => {
             format!("Breaks manifest {manifest}, which cannot read the new schema of {subject} in topic {topic}: {why}")
         }
-        Notice::ReaderUncertain { manifest, topic, subject, why } => {
+        Notice::ReaderUncertain(AffectedReader { manifest, topic, subject, why }) => {
             format!("May break manifest {manifest}, if it reads the new schema of {subject} in topic {topic}: {why}")
         }
-        Notice::ReaderUnaffected { manifest, topic, subject } => {
+        Notice::ReaderUnaffected(UnaffectedReader { manifest, topic, subject }) => {
             format!("Does not break manifest {manifest}, which can read the new schema of {subject} in topic {topic}")
         }
         Notice::DeclaredByOther { manifest, topics } => {
