@@ -110,6 +110,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
             Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, WaitingCopier).sink(COPIES).run()
         }
         "scribe" => refusals::scribe(info("scribe")),
+        "timer of sends" => crate::pipelining::timer_of_sends(info("timer")),
         "numberer" => crate::pipelining::numberer(info("numberer")),
         "blocker" => ProducerService::new(info("blocker")).topic(ORDERS).run(async |producer, _| {
             producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("last")).await?;

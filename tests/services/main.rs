@@ -354,6 +354,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     outbox as "late_requests::" { an_outbox_relay_fences_its_late_commits }
     pipelining as "pipelining::" {
+        a_configured_timeout_holds_behind_a_first_record,
         a_refused_first_batch_is_neither_lost_nor_overtaken,
         an_overtaken_first_batch_is_not_taken_for_written,
         a_refused_first_command_is_not_lost,

@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 use std::thread;
+use std::time::{Duration, Instant};
 
 use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use rdkafka::message::Message as _;
@@ -28,6 +29,17 @@ pub(crate) fn numberer(info: ServiceInfo) -> ExitCode {
         for number in 0..RECORDS {
             producer.queue(&NUMBERS, Lent(KEYS[number % KEYS.len()].0), Lent(number.to_string().as_str())).await?;
         }
+        Ok(())
+    })
+}
+
+/// Sends two records to one partition, 2 s apart, and logs how long the second took.
+pub(crate) fn timer_of_sends(info: ServiceInfo) -> ExitCode {
+    ProducerService::new(info).topic(NUMBERS).run(async |producer, _| {
+        drop(tokio::time::timeout(Duration::from_secs(2), producer.send(&NUMBERS, "tea", "1")).await);
+        let started = Instant::now();
+        let error = producer.send(&NUMBERS, "tea", "2").await.expect_err("the broker refuses every record");
+        tracing::info!("the second send failed after {} s: {error}", started.elapsed().as_secs());
         Ok(())
     })
 }
@@ -121,6 +133,17 @@ pub(crate) fn held_records_fail_together_without_the_write_permission() {
     assert_eq!(numberer.wait_exit(), 1, "{}", numberer.output());
     let requests = network.take_traffic().count("Produce");
     assert!(requests < 20, "{requests} requests: {}", numberer.output());
+}
+
+/// A timeout that began only when the first record failed would end after 18 s.
+pub(crate) fn a_configured_timeout_holds_behind_a_first_record() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "numbers", 1, &[]);
+    cluster.inject(Fault::Requests(RequestFault::api("Produce", refusal()))).expect("a fault can be injected");
+    let timer = Service::start("timer of sends", &cluster, &[("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "10000")]);
+    timer.wait_for("the second send failed", 1);
+    let output = timer.output();
+    assert!((9..16).any(|seconds| output.contains(&format!("failed after {seconds} s"))), "{output}");
 }
 
 pub(crate) fn murmur2_keeps_records_without_a_key_in_one_partition() {

@@ -50,6 +50,8 @@ pub(crate) fn largest_record(topics: &[TopicSchemas]) -> u32 {
 /// The properties of a producer that application code uses to write to `topics`.
 pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let largest = largest_record(topics);
+    // `producer::gate` has to choose the partitions, and the time for which it holds a record can add to its timeout.
+    let allows_gate = !is_overridden(service, STICKY_LINGER) && !is_overridden(service, "message.timeout.ms");
     let mut config = common(service);
     config
         // Implies acks=all and at most five requests in flight: no duplicates and no reordering by retries.
@@ -59,9 +61,8 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
         .set("partitioner", "murmur2_random")
         // Waiting 5 ms fills batches and adds little latency.
         .set("linger.ms", "5")
-        // librdkafka sends a request for each partition, and idempotence allows five. That is safe only behind
-        // `producer::gate`, which has to choose the partitions.
-        .set(IN_FLIGHT, if is_overridden(service, STICKY_LINGER) { "1" } else { "5" })
+        // librdkafka sends a request for each partition, and idempotence allows five. That is safe only behind the gate.
+        .set(IN_FLIGHT, if allows_gate { "5" } else { "1" })
         // Costs a third more client CPU than no compression, and halves the bytes on disk and in replication.
         .set("compression.type", "lz4")
         // A broker rejects a whole batch that exceeds its topic's limit, so batches are sized for the smallest limit. A
@@ -98,6 +99,8 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // A process that replaces this one has the same id, and aborts the transaction that was left open. Other
         // instances have different ids.
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
+        // No gate is needed, because a lost first batch aborts the transaction.
+        .set(IN_FLIGHT, if is_overridden(service, STICKY_LINGER) { "1" } else { "5" })
         // A smaller queue, because the records are also buffered until their commit.
         .set("queue.buffering.max.messages", "20000")
         // If a process disappears permanently, its open transaction blocks `read_committed` consumers for this long.
