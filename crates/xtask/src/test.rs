@@ -7,7 +7,7 @@
 //!   decides how they are compiled.
 //! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
 //! * [`plan`] creates the jobs of tests. [`lints`] and [`rust_api`] create those of checks, from [`units`].
-//! * [`pool`] schedules the jobs, [`job`] runs one, and [`report`] prints the results.
+//! * [`pool`] schedules the jobs by the machine's [`load`], [`job`] runs one, and [`report`] prints the results.
 //! * [`quick`] runs a subset, for the edit-test loop. [`record`] runs the tests that record a release.
 
 mod compiler;
@@ -20,6 +20,7 @@ mod plan;
 pub(crate) mod units;
 mod lints;
 mod rust_api;
+mod load;
 mod pool;
 mod job;
 mod report;

@@ -1,12 +1,14 @@
 //! Runs jobs concurrently.
 //!
-//! Tests with servers spend most of their time waiting, so there are several slots for each core. Locks separate jobs
-//! that would interfere with each other. Each lock is exclusive, except [`CPU`] and [`IDLE`].
+//! Tests with servers spend most of their time waiting, so there are several slots for each core. While the cores
+//! still have time to spare, further jobs start one at a time. Locks separate jobs that would interfere with each other.
+//! Each lock is exclusive, except [`CPU`] and [`IDLE`].
 
 use std::sync::mpsc;
 use std::thread;
 
 use super::job::{Job, Outcome};
+use super::load::{self, Load};
 
 /// The lock of CPU-bound jobs. It allows one holder for each core.
 pub(super) const CPU: &str = "cpu";
@@ -17,14 +19,20 @@ pub(super) const IDLE: &str = "idle";
 /// The slots for each core. A job with an exclusive lock takes two, because Cargo, JVMs and browsers are CPU-bound.
 const SLOTS_PER_CORE: usize = 3;
 
+/// The most jobs for each core, however little they compute.
+const MAX_JOBS_PER_CORE: usize = 6;
+
 /// Runs all jobs in the order of `waiting`, as soon as their locks allow, and passes each outcome to `on_end`.
 pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let (sender, receiver) = mpsc::channel();
     let mut running: Vec<(String, Vec<String>)> = Vec::new();
+    let mut load = Load::new();
     thread::scope(|scope| {
         loop {
-            while let Some(index) = next(&waiting, &running, cores) {
+            while let Some(index) = next(&waiting, &running, cores)
+                .or_else(|| load.take_spare_period(cores).then(|| additional(&waiting, &running, cores))?)
+            {
                 let (job, sender) = (waiting.remove(index), sender.clone());
                 running.push((job.name.clone(), job.locks.iter().cloned().collect()));
                 scope.spawn(move || sender.send((job.name.clone(), job.run())));
@@ -32,7 +40,7 @@ pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) 
             if running.is_empty() {
                 return assert!(waiting.is_empty(), "the remaining jobs are deadlocked");
             }
-            let (name, outcome) = receiver.recv().expect("this thread holds a sender");
+            let Ok((name, outcome)) = receiver.recv_timeout(load::PERIOD) else { continue };
             running.remove(running.iter().position(|(other, _)| *other == name).expect("a finished job was running"));
             // A compiler that only printed warnings has still written its output, so its dependent jobs can run.
             let is_fatal = !outcome.has_succeeded;
@@ -52,14 +60,25 @@ fn next(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> Opt
         _ => 2,
     };
     let has_slot = running.iter().map(|(_, locks)| slots(locks)).sum::<usize>() < cores * SLOTS_PER_CORE;
+    waiting.iter().position(|job| (has_slot || job.locks.contains(IDLE)) && is_ready(job, waiting, running, cores))
+}
+
+/// The position of the first job that can start without a slot. Those with an exclusive lock are too heavy for that.
+fn additional(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> Option<usize> {
+    let is_light = |job: &Job| job.locks.iter().all(|lock| lock == CPU);
+    let position = waiting.iter().position(|job| is_light(job) && is_ready(job, waiting, running, cores));
+    position.filter(|_| running.len() < cores * MAX_JOBS_PER_CORE)
+}
+
+/// Whether a job's locks are free, and its predecessors have ended.
+fn is_ready(job: &Job, waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> bool {
     let is_free = |lock: &String| {
         let holders = running.iter().filter(|(_, locks)| locks.contains(lock)).count();
         holders < if lock == CPU || lock == IDLE { cores } else { 1 }
     };
     let has_ended =
         |name: &String| running.iter().all(|(other, _)| other != name) && waiting.iter().all(|job| job.name != *name);
-    let is_ready = |job: &Job| job.locks.iter().all(is_free) && job.after.iter().all(has_ended);
-    waiting.iter().position(|job| (has_slot || job.locks.contains(IDLE)) && is_ready(job))
+    job.locks.iter().all(is_free) && job.after.iter().all(has_ended)
 }
 
 #[cfg(test)]
@@ -89,5 +108,8 @@ mod tests {
         assert_eq!(next(&waiting[1..], &running(&["a"]), 2), Some(1));
         assert_eq!(next(&waiting, &running(&["other"; 3]), 2), None);
         assert_eq!(next(&[job("a", &[IDLE], &[])], &running(&["other"; 3]), 2), Some(0));
+        assert_eq!(additional(&waiting, &running(&["other"; 3]), 2), Some(2));
+        assert_eq!(additional(&waiting, &running(&[CPU, CPU]), 2), Some(3));
+        assert_eq!(additional(&waiting, &running(&["other"; 12]), 2), None);
     }
 }
