@@ -2,8 +2,8 @@
 //
 // Arguments: bootstrap servers, job, guarantee, application id, state directory, record count, output topic, input topics.
 //
-// Prints `running` once all state is restored, `first` once the first record is processed, and `done` once the given number of
-// records is processed and their output is committed. It then waits for stdin, so that the driver can measure the process.
+// Prints `running` once all state is restored, `first` once the first record is processed, `processed` after the given number of
+// records, and `done` once their output is committed. It then waits for stdin, so that the driver can measure the process.
 // With a record count of 0, it keeps processing until stdin has input or closes.
 
 import java.time.Duration;
@@ -56,6 +56,7 @@ public class Jobs {
         } else {
             System.in.read();
         }
+        System.out.println("processed");
         streams.close();
         System.out.println("done");
         System.in.read();

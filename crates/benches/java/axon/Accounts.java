@@ -84,6 +84,7 @@ public class Accounts {
         send(gateway, WARM_UP_COMMANDS, accounts);
         System.out.println("first");
         send(gateway, commands, accounts);
+        System.out.println("processed");
         System.out.println("done");
         System.in.read();
     }

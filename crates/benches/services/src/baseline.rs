@@ -35,14 +35,18 @@ pub(crate) fn run(workload: &str) -> ExitCode {
 
 fn produce() {
     let (producer, mut buffer) = (producer(), Vec::new());
-    let meter = Meter::begin(std::process::id());
+    let mut meter = Meter::begin(std::process::id());
     for number in 0..*COUNT {
         let order = order(number);
         buffer.clear();
         buffer.extend_from_slice(&ORDER);
         order.encode(&mut buffer);
         send(&producer, "orders", &order.id, &buffer);
-        if number.is_multiple_of(512) {
+        if number == 0 {
+            // Connecting and obtaining a producer id are not measured.
+            producer.flush(TIMEOUT).expect("the record is acknowledged");
+            meter = Meter::begin(std::process::id());
+        } else if number.is_multiple_of(512) {
             producer.poll(Duration::ZERO);
         }
     }

@@ -27,10 +27,14 @@ pub(crate) fn run(workload: &str) -> ExitCode {
 }
 
 async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerError> {
-    let meter = Meter::begin(std::process::id());
+    let mut meter = Meter::begin(std::process::id());
     for number in 0..*COUNT {
         let order = order(number);
         checkout.queue_orders(&order.id, &order).await?;
+        if number == 0 {
+            checkout.flush().await?;
+            meter = Meter::begin(std::process::id());
+        }
     }
     checkout.flush().await?;
     meter.report();

@@ -3,8 +3,8 @@
 //! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `latency-64`, `merge-latency`, `restore`,
 //! `disk`, `aggregates` and `migrate`. Without any, all run. Only the services of these jobs are built.
 //!
-//! A service is measured from when it has joined its group, and Kafka Streams from its first record, each until all
-//! output is committed. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
+//! A service is measured from when it has joined its group until all output is committed, and Kafka Streams from its
+//! first record to its last. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod aggregates;
@@ -77,7 +77,9 @@ fn main() {
             }
         }
         let job = job.with_records(options::records().unwrap_or(job.records));
-        run(&node, &if has_peer { job } else { Job { guarantees: &[], ..job } });
+        // Runs with a round trip take long, so they compare only the service's own guarantee.
+        let guarantees = if remote::is_enabled() { &job.guarantees[..1] } else { job.guarantees };
+        run(&node, &Job { guarantees: if has_peer { guarantees } else { &[] }, ..job });
     }
     if is_selected(LATENCY) {
         latency(&node, RELAY, ["ticks", "peer-ticks"], "relayed");

@@ -12,7 +12,7 @@ use topology_bench::process::Process;
 use topology_bench::{cli, generated, remote};
 use topology_tests::binary::{repository, target};
 use topology_tests::kafka::distribution;
-use topology_tests::{jars, poll, ports};
+use topology_tests::{jars, ports};
 
 use crate::job::REKEYED;
 
@@ -220,12 +220,15 @@ impl Peer {
         meter.end()
     }
 
-    /// Measures the cost from the first record until all output is committed.
+    /// Measures the cost from the first record to the last, and waits for the output. The last commit is not measured,
+    /// because Kafka Streams makes it as a part of its shutdown.
     pub(crate) fn cost(&mut self) -> Cost {
         self.wait_for("first");
         let meter = Meter::begin(self.process.id());
+        self.wait_for("processed");
+        let cost = meter.end();
         self.wait_for("done");
-        meter.end()
+        cost
     }
 
     pub(crate) fn wait_for(&mut self, word: &str) {
@@ -237,5 +240,10 @@ impl Peer {
 /// Waits until a service reports readiness, which means that it has joined its group.
 pub(crate) fn wait_ready(service: &Service) {
     let url = service.url("/ready");
-    poll::until("the service is ready", 60, || ureq::get(&url).call().map(drop).map_err(|error| error.to_string()));
+    let deadline = Instant::now() + Duration::from_mins(1);
+    // A measurement starts here, so the pauses must not grow.
+    while let Err(error) = ureq::get(&url).call() {
+        assert!(Instant::now() < deadline, "the service is not ready: {error}");
+        std::thread::sleep(Duration::from_millis(5));
+    }
 }
