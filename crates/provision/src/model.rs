@@ -9,3 +9,4 @@ pub(crate) mod drift;
 pub(crate) mod run;
 pub(crate) mod revision;
 pub(crate) mod check;
+pub(crate) mod packing;

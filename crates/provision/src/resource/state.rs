@@ -28,6 +28,7 @@ use super::topic::model::{
 };
 use super::topic::rename::ObservedRename;
 use super::user::model::DesiredUser;
+use crate::model::packing::shrink_to_fit;
 use crate::model::reply::Reply;
 
 /// Everything that the manifest declares for a cluster and a registry.
@@ -177,6 +178,8 @@ impl Desired {
         for found in topology.subject_versions().into_iter().filter(|found| found.is_managed) {
             desired.add_version(topology, &found);
         }
+        shrink_to_fit(&mut desired.topics);
+        shrink_to_fit(&mut desired.subjects);
         desired.require_external_ids(topology);
         for (service, _) in topology.processors().filter(|(service, _)| service.is_aggregate()) {
             let topics = service.reads().chain(service.writes());

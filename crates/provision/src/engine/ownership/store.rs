@@ -14,6 +14,7 @@ use crate::client::log::LogRecord;
 use crate::engine::runs::lease::RecordPosition;
 use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
+use crate::model::packing::shrink_to_fit;
 use crate::resource::Claimed;
 use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::baseline::Baselines;
@@ -86,6 +87,8 @@ fn withheld() -> ClaimLog {
 #[derive(Default)]
 struct ClaimTable {
     claims: BTreeMap<Claimed, Claim>,
+    /// The number of ownership records at which their map is shrunk next.
+    shrinks_at: usize,
     damaged: BTreeSet<Claimed>,
     /// The keys of records that a newer release has written.
     later: BTreeSet<Vec<u8>>,
@@ -111,6 +114,10 @@ impl ClaimTable {
             Some((ClaimRecord::Claim(claimed, claim), _)) => {
                 self.damaged.remove(&claimed);
                 self.claims.insert(claimed, claim);
+                if self.claims.len() > self.shrinks_at {
+                    shrink_to_fit(&mut self.claims);
+                    self.shrinks_at = self.claims.len() + self.claims.len() / 8;
+                }
             }
             Some((ClaimRecord::Damaged(claimed), _)) => {
                 self.claims.remove(&claimed);

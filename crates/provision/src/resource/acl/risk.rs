@@ -43,6 +43,12 @@ pub(super) struct AclTransition<'a> {
 /// could not restore, and returns the ids of the dropped steps.
 pub(crate) fn assess(desired: &Desired, observed: &Observed, findings: &mut Findings) -> BTreeSet<String> {
     let Some(ObservedAccess::Told(acls)) = &observed.access else { return BTreeSet::new() };
+    let affects_access =
+        |step: &Step| matches!(step.change, Change::GrantRight(_) | Change::RevokeRight(_) | Change::SetUser(_));
+    // The indexes of all ACLs are large, and most plans do not need them.
+    if !findings.steps.iter().any(affects_access) {
+        return BTreeSet::new();
+    }
     let mut authorizer = observed.authorizer.clone();
     // Amazon MSK sets `allow.everyone.if.no.acl.found=true` by default.
     authorizer.may_allow_everyone |= desired.platform == Some(Platform::Msk);

@@ -20,6 +20,7 @@ use crate::client::poll::Polling;
 use crate::client::registry::Client;
 use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
 use crate::model::error::{Error, Reason};
+use crate::model::packing::shrink_to_fit;
 use crate::resource::state::{Desired, Observed};
 
 /// The number of subjects that are queued at a time, each with a copy of its schema.
@@ -203,6 +204,7 @@ impl Client {
             }
         }
         found.retain(|_, observed| *observed != ObservedSubject::default());
+        shrink_to_fit(&mut found);
         Ok(found)
     }
 
