@@ -31,7 +31,11 @@ use topology_tests::team::Team;
 
 /// Starts a cluster of one broker with an authorizer. Clients without a login are super users.
 pub(crate) fn cluster_with_authorizer() -> Cluster {
-    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
+    brokers_with_authorizer(1)
+}
+
+fn brokers_with_authorizer(count: u16) -> Cluster {
+    let builder = Cluster::builder().brokers(count).config("super.users", "User:ANONYMOUS");
     let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     builder.start().expect("a cluster starts")
 }

@@ -13,7 +13,7 @@ use topology_tests::network::{Delays, Network, Traffic};
 use topology_tests::registry::Registry;
 use topology_tests::team::Team;
 
-use super::cluster_with_authorizer;
+use super::{brokers_with_authorizer, cluster_with_authorizer};
 
 const APPLY: &[&str] = &["apply", "--yes", "--parallelism", "64"];
 const PLAN: &[&str] = &["plan", "--detailed-exitcode"];
@@ -48,23 +48,26 @@ fn fail(cluster: &Cluster, api: &str, error: &str) {
 
 #[test]
 fn five_hundred_subjects_take_few_round_trips() {
-    let cluster = cluster_with_authorizer();
+    let cluster = brokers_with_authorizer(3);
     let registry = Registry::start(&cluster.bootstrap_servers());
     // With a shorter round trip, the time that a debug build computes would separate concurrent requests.
     let network = Network::new(Delays::round_trip_ms(150));
     let servers = network.kafka(&cluster.bootstrap_servers());
+    let server = servers.split(',').next().unwrap();
     let url = network.http(&registry.endpoint(""));
-    let [large, small] = ["large", "small"].map(|name| Team::with_registry(name, &servers, &url, ""));
+    let [large, small] = ["large", "small"].map(|name| Team::with_registry(name, server, &url, ""));
     declare(&large, "large", 500, 3);
     declare(&small, "small", 10, 3);
     large.expect(APPLY, 0, &[]);
     small.expect(APPLY, 0, &[]);
     let plan = traffic(&network, &large, PLAN);
     assert!(plan.round_trips <= 25, "{plan}");
-    declare(&large, "large", 500, 4);
-    let apply = traffic(&network, &large, APPLY);
-    // Lease renewals and checks for unresponsive brokers add requests on a busy machine. An idle one needs about 50.
-    assert!(apply.round_trips <= 75, "{apply}");
+    // The first run follows that of another team, so it plans again under the lease.
+    for (days, limit) in [(4, 50), (5, 35)] {
+        declare(&large, "large", 500, days);
+        let apply = traffic(&network, &large, APPLY);
+        assert!(apply.round_trips <= limit, "{apply}");
+    }
     let plan = traffic(&network, &small, PLAN);
     assert!(plan.received_bytes <= 500_000, "{plan}");
 }

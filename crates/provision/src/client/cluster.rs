@@ -48,7 +48,7 @@ pub(crate) struct Cluster {
     pub(crate) principal: String,
     /// Whether the principal depends on the brokers' rules for certificate subjects or token claims.
     pub(crate) may_be_mapped: bool,
-    /// The producer of the last [`Self::append`], if that has succeeded.
+    /// The producer for the next [`Self::append`]. One that has failed is not used again.
     idle_writer: Arc<Mutex<Option<LogWriter>>>,
 }
 

@@ -140,6 +140,7 @@ async fn run(
                 };
                 let plan = updated.as_ref().unwrap_or(plan);
                 if plan.has_work() {
+                    cluster.prepare_append();
                     recorder = Some(Recorder::begin((lease, &run_log), plan, invocation).await?);
                 } else {
                     lease.release(Vec::from_iter(revisions::update(plan, &invocation.manifest))).await?;

@@ -18,6 +18,7 @@ use crate::client::connection::Connection;
 use crate::client::registry::Client;
 use crate::model::error::{Error, Reason};
 use crate::resource::Claimed;
+use crate::resource::acl::model::{ObservedAccess, ObservedAuthorizer};
 use crate::resource::connector::catalog::ObservedCatalogs;
 use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::{Claim, Claims};
@@ -100,8 +101,12 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let names = present.iter().map(String::as_str).collect();
     let mut stored = ObservedExtension::default();
     let claims = async {
-        let Some(claimant) = &desired.claimant else { return Ok(Claims::default()) };
-        cluster.claims_and_extension(&claimant.manifest, &mut stored).await
+        let claims = match &desired.claimant {
+            Some(claimant) => cluster.claims_and_extension(&claimant.manifest, &mut stored).await?,
+            None => Claims::default(),
+        };
+        let access = Box::pin(observe_access(cluster, desired, &claims)).await?;
+        Ok::<_, Error>((claims, access))
     };
     let wanted: BTreeMap<&str, u32> =
         desired.topics.iter().map(|(name, topic)| (name.as_str(), topic.replication_factor)).collect();
@@ -130,10 +135,14 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
             observed.renames.insert(new.to_string(), cluster.rename(old.as_str(), new.as_str()).await?);
         }
     }
-    let mut claims = claims?;
+    let (mut claims, access) = claims?;
+    if let Some((access, authorizer)) = access {
+        observed.access = Some(access);
+        observed.set_authorizer(authorizer);
+    }
     observed.extension_mut().baselines = stored.baselines;
     observed.extension_mut().last_applied = stored.last_applied;
-    observe_authorization(cluster, desired, &mut observed, &claims).await?;
+    observe_hidden_topics(cluster, desired, &mut observed, &claims).await?;
     observe_removed(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
 }
@@ -161,8 +170,29 @@ pub async fn placement(connection: &Connection, topics: &BTreeSet<String>) -> Re
     Ok(Observed { placement, ..cluster.overview() })
 }
 
-/// Reads the ACLs if the manifest declares or owns any, and determines which missing topics are only hidden.
-async fn observe_authorization(
+/// Reads the ACLs if the manifest declares or owns any.
+async fn observe_access(
+    cluster: &Cluster,
+    desired: &Desired,
+    claims: &Claims,
+) -> Result<Option<(ObservedAccess, ObservedAuthorizer)>, Error> {
+    let declared = desired.access.iter().flat_map(DesiredAccess::all);
+    let mut principals: BTreeSet<String> = declared.map(|(acl, _)| acl.principal).collect();
+    for (claimed, _) in claims.log.removed(desired) {
+        if let Claimed::Right(acl) = claimed {
+            principals.insert(acl.principal.clone());
+        }
+    }
+    if desired.access.is_none() && principals.is_empty() {
+        return Ok(None);
+    }
+    let access = cluster.access_naming(|principal| principals.contains(principal)).await?;
+    let authorizer = cluster.authorizer(Some(&access)).await;
+    Ok(Some((access, authorizer)))
+}
+
+/// Determines which missing topics are only hidden.
+async fn observe_hidden_topics(
     cluster: &Cluster,
     desired: &Desired,
     observed: &mut Observed,
@@ -170,13 +200,9 @@ async fn observe_authorization(
 ) -> Result<(), Error> {
     let mut topics: BTreeSet<&str> =
         desired.topics.keys().chain(desired.renamed.values()).map(TopicName::as_str).collect();
-    let declared = desired.access.iter().flat_map(DesiredAccess::all);
-    let mut principals: BTreeSet<String> = declared.map(|(acl, _)| acl.principal).collect();
     for (claimed, _) in claims.log.removed(desired) {
-        match claimed {
-            Claimed::Topic(name) => drop(topics.insert(name)),
-            Claimed::Right(acl) => drop(principals.insert(acl.principal.clone())),
-            _ => {}
+        if let Claimed::Topic(name) = claimed {
+            topics.insert(name);
         }
     }
     let missing: Vec<&str> = topics.into_iter().filter(|name| !observed.topics.contains_key(*name)).collect();
@@ -184,11 +210,6 @@ async fn observe_authorization(
     let external = desired.external.topics.keys().map(TopicName::as_str);
     let missing: Vec<&str> = external.filter(|name| !observed.topics.contains_key(*name)).collect();
     observed.hidden_external_topics = cluster.hidden_topics(&missing).await?;
-    if desired.access.is_some() || !principals.is_empty() {
-        observed.access = Some(cluster.access_naming(|principal| principals.contains(principal)).await?);
-        let authorizer = cluster.authorizer(observed.access.as_ref()).await;
-        observed.set_authorizer(authorizer);
-    }
     Ok(())
 }
 

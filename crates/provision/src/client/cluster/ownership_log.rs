@@ -67,6 +67,16 @@ impl Cluster {
         Ok(())
     }
 
+    /// Creates the producer that [`Self::append`] will use, in the background. That call reports any failure.
+    pub(crate) fn prepare_append(&self) {
+        let cluster = self.clone();
+        tokio::spawn(async move {
+            if let Ok(writer) = cluster.log_writer(cluster.timeouts.call).await {
+                cluster.idle_writer.lock().await.get_or_insert(writer);
+            }
+        });
+    }
+
     /// Writes records, after creating the topic if necessary. `action` is for the error.
     pub(crate) async fn append(&self, entries: Vec<LogEntry>, action: &'static str) -> Result<(), Error> {
         self.ensure_ownership_log().await?;

@@ -24,6 +24,8 @@ impl Ownership<'_> {
             let claimed = step.change.resource();
             match &step.change {
                 _ if !has_baseline(&claimed) => {}
+                // A baseline has no topic configs.
+                Change::AlterConfig(_) => {}
                 Change::HandOver(HandOver { before: None, .. }) => planned.missing.extend([claimed]),
                 Change::HandOver(_) => transferred.extend([claimed]),
                 change if change.adds() => match self.initial_baseline(&claimed) {

@@ -8,6 +8,7 @@ use krafka::admin::{
 };
 use krafka::error::{ErrorCode, KrafkaError};
 use krafka::{PartitionInfo, TopicInfo};
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::model::{Defaults, DesiredReader, ObservedGroup, ObservedTopic};
@@ -166,6 +167,12 @@ impl Cluster {
         let has_overrides = |name: &&String| topics.get(*name).is_some_and(|topic| !topic.config.is_empty());
         let examples: Vec<String> =
             groups.iter().map(|group| &group.topics[0]).filter(has_overrides).cloned().collect();
+        // Only the synonyms show whether this is needed, so it is requested with them and may never be awaited.
+        let mut early_retention = JoinSet::new();
+        if examples.iter().any(|name| topics[name].config.contains_key(RETENTION)) {
+            let cluster = self.clone();
+            early_retention.spawn(async move { cluster.default_retention().await });
+        }
         let mut response = HashMap::new();
         for names in examples.chunks(TOPICS_PER_CONFIG_REQUEST) {
             response.extend(self.entries(names, DescribeConfigsOptions::default().include_synonyms(true)).await?);
@@ -177,7 +184,10 @@ impl Cluster {
             let mut defaults: BTreeMap<String, String> = values.collect();
             if !defaults.contains_key(RETENTION) {
                 if retention.is_none() {
-                    retention = Some(self.default_retention().await);
+                    retention = Some(match early_retention.join_next().await {
+                        Some(Ok(value)) => value,
+                        _ => self.default_retention().await,
+                    });
                 }
                 defaults.extend(retention.clone().flatten().map(|value| (RETENTION.to_owned(), value)));
             }
