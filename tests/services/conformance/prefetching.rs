@@ -12,6 +12,7 @@ use topology_tests::poll;
 use super::subject::{self, Language, Subject};
 use super::system::{System, TIMEOUT, throughout};
 use crate::admin::{self, Servers as _};
+use crate::process::Service;
 
 const PARTITIONS: i32 = 1000;
 /// The backlog takes over 400 MB in a client, and a fiftieth of that in the log.
@@ -43,7 +44,7 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     write_backlog(&system);
     let service = system.start(&variables);
     service.wait_for("waiting for release", 1);
-    if subject.language == Language::Rust {
+    if subject.language != Language::Python {
         poll::until("blocked partitions starve no other", 180, || {
             let progress = (service.output().matches("waiting for release").count(), system.committed("jobs", 0).0);
             let is_complete = progress.0 == PARTITIONS as usize - 1 && usize::try_from(progress.1) == Ok(JOBS);
@@ -57,20 +58,58 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     });
 
     system.put("release", "");
-    let total = PARTITIONS as usize * JOBS;
+    expect_results(&system, service, &[JOBS; PARTITIONS as usize], job);
+}
+
+/// One fetch for each blocked partition exceeds Java's heap, and has more records than one poll returns.
+pub(super) fn prefetching_for_blocked_partitions_stops_no_other(subject: Subject) {
+    const BLOCKED: i32 = 160;
+    const BACKLOG: usize = 2200;
+    if subject.language == Language::Python {
+        // A waiting handler occupies its only thread. `test_backpressure.py` covers it.
+        return;
+    }
+    let cluster = admin::cluster();
+    let system = System::on(&cluster, subject, "strict");
+    admin::increase_partitions(&system, "jobs", BLOCKED as usize + 1);
+    let job = |partition: i32, number: usize| {
+        if number == 0 && partition > 0 { "wait release".to_owned() } else { number.to_string() + &"x".repeat(420) }
+    };
+    let writer: BaseProducer = admin::client(&system, &[("max.in.flight", "1"), ("retries", "0")]);
+    let write = |partition: i32| {
+        let key = partition.to_string();
+        for value in (0..BACKLOG).map(|number| job(partition, number)) {
+            let record = BaseRecord::to("jobs").partition(partition).key(&key).payload(&value);
+            writer.send(record).expect("the queue has room");
+        }
+        writer.flush(TIMEOUT).expect("the records are written");
+    };
+    (1..=BLOCKED).for_each(write);
+    let service = system.start(&[("_JAVA_OPTIONS", "-Xmx128m")]);
+    service.wait_for("waiting for release", BLOCKED as usize);
+    write(0);
+    system.wait_committed(&service, 0, i64::try_from(BACKLOG).expect("the backlog is small"));
+
+    system.put("release", "");
+    expect_results(&system, service, &[BACKLOG; BLOCKED as usize + 1], job);
+}
+
+/// Waits for this many results of each partition, stops the service, and compares them with the jobs.
+fn expect_results(system: &System, service: Service, expected: &[usize], job: fn(i32, usize) -> String) {
+    let total: usize = expected.iter().sum();
     poll::until("every job has a result", 300, || {
-        let end = admin::end_offset(&system, "results", 0);
+        let end = admin::end_offset(system, "results", 0);
         if usize::try_from(end).is_ok_and(|end| end >= total) { Ok(()) } else { Err(format!("{end} of {total}")) }
     });
     service.stop();
     let mut counts = BTreeMap::new();
-    for (key, value) in admin::committed_pairs(&system, "results") {
+    for (key, value) in admin::committed_pairs(system, "results") {
         let partition: i32 = String::from_utf8_lossy(&key).parse().expect("the key is the partition");
         let next = counts.entry(partition).or_insert(0);
         assert!(value == job(partition, *next).as_bytes(), "result {next} of partition {partition} is out of order");
         *next += 1;
     }
-    assert_eq!(counts.into_values().collect::<Vec<_>>(), [JOBS; PARTITIONS as usize]);
+    assert_eq!(counts.into_values().collect::<Vec<_>>(), expected);
 }
 
 /// Every partition but the first starts with a job that blocks its handler.

@@ -103,21 +103,19 @@ class Member:
             self._process.is_closed.set()
 
     def _poll_until_stopped(self) -> None:
-        worker, has_backlog, checked_at = self._worker, False, 0.0
+        worker, backpressure, checked_at = self._worker, self._backpressure, 0.0
         while not self._process.stopping.is_set():
             worker.has_taken.clear()
             is_drained = False
-            if not (room := self._backpressure.room(self._consumer, worker.partitions.values())):
+            if not (room := backpressure.room(self._consumer, worker.partitions.values())):
                 worker.has_taken.wait(_POLL_TIMEOUT)
             else:
                 # `consume` waits until it has all records that were asked for.
-                if not has_backlog and (first := self._consumer.poll(_POLL_TIMEOUT)) is not None:
+                if not backpressure.has_backlog and (first := self._consumer.poll(_POLL_TIMEOUT)) is not None:
                     self._distribute([first])
-                records = self._consumer.consume(room, 0)
-                self._backpressure.note_poll(records)
-                self._distribute(records)
-                has_backlog = len(records) == room
-                is_drained = not has_backlog
+                for records in backpressure.poll(self._consumer, room):
+                    self._distribute(records)
+                is_drained = not backpressure.has_backlog
                 if any(partition.chunks for partition in worker.partitions.values()):
                     worker.wake()
             if time.monotonic() - checked_at > _CHECK_INTERVAL:

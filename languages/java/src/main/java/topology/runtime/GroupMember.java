@@ -39,6 +39,7 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import topology.runtime.PartitionTask.Prefetch;
 
 final class GroupMember implements ConsumerRebalanceListener {
     private static final Logger LOG = LoggerFactory.getLogger(GroupMember.class);
@@ -70,6 +71,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final boolean stopsAtGap;
     private final Positions positions;
     private final Progress progress;
+    private final Backpressure backpressure = new Backpressure();
     private final ExecutorService inOrder = Executors.newCachedThreadPool(Threads.named("partition"));
     private final @Nullable ThreadPoolExecutor byKey;
     private final PollLoop loop;
@@ -174,22 +176,32 @@ final class GroupMember implements ConsumerRebalanceListener {
         position();
         long now = System.nanoTime();
         boolean isAnyPaused = false;
+        boolean isAnyStale = false;
         tasks.values().forEach(task -> task.settle(now));
-        Backpressure backpressure = new Backpressure(tasks.values(), cluster.ends);
+        backpressure.update(tasks.values(), cluster.ends, now);
         for (PartitionTask task : List.copyOf(tasks.values())) {
+            if (task.prefetch == Prefetch.DROPPED) {
+                seekToDropped(task);
+                task.prefetch = Prefetch.STALE;
+            }
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
             } else if (backpressure.pauses(task) != task.isPaused) {
                 setPaused(task, !task.isPaused);
             }
             isAnyPaused |= task.isPaused;
+            isAnyStale |= task.prefetch == Prefetch.STALE;
         }
         if (now - tickAt >= COMMIT_INTERVAL_NANOS) {
             tickAt = now;
             tick();
         }
         try {
-            dispatch(consumer.poll(isAnyPaused ? POLL_WHILE_PAUSED : POLL));
+            Duration timeout = isAnyPaused ? POLL_WHILE_PAUSED : POLL;
+            dispatch(consumer.poll(isAnyStale ? Duration.ZERO : timeout));
+            if (isAnyStale) {
+                discardStale();
+            }
         } catch (NoOffsetForPartitionException e) {
             LOG.debug("the next step sets the first offsets of {}", e.partitions());
         } catch (OffsetOutOfRangeException e) {
@@ -204,7 +216,7 @@ final class GroupMember implements ConsumerRebalanceListener {
             PartitionTask task = tasks.get(partition);
             // A partition without a task is read again from the offset that `position` sets.
             if (task != null && !records.isEmpty()) {
-                last = task.add(records, records.get(records.size() - 1).offset() + 1);
+                last = admit(task, records);
             }
         }
         if (System.nanoTime() - markersAt >= MARKER_INTERVAL_NANOS || context.isStopping()) {
@@ -216,11 +228,41 @@ final class GroupMember implements ConsumerRebalanceListener {
         }
     }
 
+    /** Queues the records that the task has room for. It calls no client, whose error would lose the poll. */
+    private @Nullable Segment admit(PartitionTask task, List<ConsumerRecord<byte[], byte[]>> records) {
+        int count = backpressure.admitted(task, records);
+        if (count == records.size()) {
+            task.prefetch = Prefetch.VALID;
+            return task.add(records, records.get(count - 1).offset() + 1);
+        }
+        long firstDropped = records.get(count).offset();
+        task.prefetch = Prefetch.DROPPED;
+        task.droppedEpoch = records.get(count).leaderEpoch();
+        return count == 0 ? null : task.add(List.copyOf(records.subList(0, count)), firstDropped);
+    }
+
+    /** The leader epoch lets the client notice if the log was truncated meanwhile. */
+    private void seekToDropped(PartitionTask task) {
+        consumer.seek(task.partition, new OffsetAndMetadata(task.end(), task.droppedEpoch, ""));
+    }
+
+    /** Pauses the partitions whose stale records a poll has freed. */
+    private void discardStale() {
+        for (PartitionTask task : tasks.values()) {
+            if (task.prefetch == Prefetch.STALE) {
+                task.prefetch = Prefetch.DISCARDED;
+                setPaused(task, true);
+                // The poll may have sent another fetch. The client drops the response if the position differs.
+                consumer.seek(task.partition, Math.max(task.end() - 1, 0));
+            }
+        }
+    }
+
     /** Advances over transaction markers and aborted records, which would otherwise remain as lag. */
     private void skipMarkers(PartitionTask task) {
         try {
             long position = consumer.position(task.partition, Duration.ZERO);
-            if (position > task.end()) {
+            if (position > task.end() && task.prefetch == Prefetch.VALID) {
                 task.add(List.of(), position);
             }
         } catch (TimeoutException e) {
@@ -273,12 +315,17 @@ final class GroupMember implements ConsumerRebalanceListener {
     }
 
     private void setPaused(PartitionTask task, boolean isPaused) {
-        task.isPaused = isPaused;
         if (isPaused) {
+            task.isPaused = true;
             consumer.pause(List.of(task.partition));
-        } else {
-            consumer.resume(List.of(task.partition));
+            return;
         }
+        if (task.prefetch == Prefetch.DISCARDED) {
+            seekToDropped(task);
+            task.prefetch = Prefetch.VALID;
+        }
+        consumer.resume(List.of(task.partition));
+        task.isPaused = false;
     }
 
     /** Reads the records whose output may have failed again, once the task has come to rest. */
@@ -323,6 +370,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         }
         warn(what + "; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop");
         consumer.seek(partition, to);
+        task.prefetch = Prefetch.VALID;
         task.add(List.of(), to);
     }
 

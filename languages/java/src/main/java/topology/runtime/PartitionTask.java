@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.Producer;
@@ -25,6 +26,17 @@ final class PartitionTask {
             PollLoop loop,
             Executor inOrder,
             @Nullable Executor byKey) {}
+
+    /** The state of the records that the client has fetched for the partition, and not returned yet. */
+    enum Prefetch {
+        VALID,
+        /** They follow records that were dropped, so the partition needs a seek before the next poll. */
+        DROPPED,
+        /** A seek has outdated them. The next poll frees them, unless the partition is paused. */
+        STALE,
+        /** There are none. The partition is paused, and needs a seek when it resumes. */
+        DISCARDED
+    }
 
     final TopicPartition partition;
     final Pipeline.Input input;
@@ -47,6 +59,9 @@ final class PartitionTask {
 
     long committed;
     boolean isPaused;
+    Prefetch prefetch = Prefetch.VALID;
+    /** The leader epoch of the first dropped record. */
+    Optional<Integer> droppedEpoch = Optional.empty();
 
     @Nullable
     Uuid topicId;

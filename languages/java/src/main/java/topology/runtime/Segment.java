@@ -43,14 +43,18 @@ final class Segment {
         this.end = end;
         long sum = RECORD_OVERHEAD;
         for (int at = 0; at < size; at++) {
-            ConsumerRecord<byte[], byte[]> record = records.get(at);
-            sum += RECORD_OVERHEAD + record.serializedKeySize() + record.serializedValueSize();
-            for (Header header : record.headers().toArray()) {
-                sum += RECORD_OVERHEAD + (header.value() == null ? 0 : header.value().length);
-            }
+            sum += memoryOf(records.get(at));
         }
         bytes = sum;
         settleBefore(0, records);
+    }
+
+    static long memoryOf(ConsumerRecord<byte[], byte[]> record) {
+        long sum = RECORD_OVERHEAD + record.serializedKeySize() + record.serializedValueSize();
+        for (Header header : record.headers().toArray()) {
+            sum += RECORD_OVERHEAD + (header.value() == null ? 0 : header.value().length);
+        }
+        return sum;
     }
 
     int size() {
