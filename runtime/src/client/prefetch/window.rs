@@ -17,8 +17,8 @@ pub(crate) const QUEUED_OVERHEAD: usize = 300;
 const WIRE_OVERHEAD: usize = 32;
 /// The record size of a client from which nothing has been taken.
 const ASSUMED_RECORD_BYTES: usize = 4096;
-/// The window for each core and millisecond of latency: twice what a core can process.
-const BYTES_PER_MILLISECOND: usize = 1 << 20;
+/// The window for each core and millisecond of latency: about what a core can process.
+const BYTES_PER_MILLISECOND: usize = 512 << 10;
 /// The time to decode a response and to schedule the threads involved.
 const CLIENT_LATENCY: Duration = Duration::from_millis(4);
 /// The smallest window for each partition, if the budget allows it.

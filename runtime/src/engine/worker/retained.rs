@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::client::prefetch::QUEUED_OVERHEAD;
 use crate::engine::queue::Records;
 
-const MAX_BYTES: usize = 24 << 20;
+const MAX_BYTES: usize = 12 << 20;
 
 static RETAINED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
