@@ -23,6 +23,8 @@ const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_ra
 const MAX_GROWTH_MEGABYTES: u64 = 200;
 /// Python cannot resize the fetches of a running client, which decompresses 3 MiB of responses at once.
 const MAX_PYTHON_GROWTH_MEGABYTES: u64 = 280;
+/// Each blocked Java handler occupies a thread, and their stacks take 67 MB.
+const MAX_JAVA_GROWTH_MEGABYTES: u64 = 240;
 
 pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
@@ -51,7 +53,11 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
             if is_complete { Ok(()) } else { Err(format!("{progress:?}")) }
         });
     }
-    let growth = if subject.language == Language::Python { MAX_PYTHON_GROWTH_MEGABYTES } else { MAX_GROWTH_MEGABYTES };
+    let growth = match subject.language {
+        Language::Rust | Language::Other => MAX_GROWTH_MEGABYTES,
+        Language::Python => MAX_PYTHON_GROWTH_MEGABYTES,
+        Language::Java => MAX_JAVA_GROWTH_MEGABYTES,
+    };
     throughout(Duration::from_secs(10), || {
         let peak = service.peak_megabytes();
         assert!(peak < baseline + growth, "{peak} MB with stalled handlers, and {baseline} MB when idle");
