@@ -24,7 +24,7 @@ const MAX_GROWTH_MEGABYTES: u64 = 200;
 /// Python cannot resize the fetches of a running client, which decompresses 3 MiB of responses at once.
 const MAX_PYTHON_GROWTH_MEGABYTES: u64 = 280;
 /// Each blocked Java handler occupies a thread, and their stacks take 67 MB.
-const MAX_JAVA_GROWTH_MEGABYTES: u64 = 240;
+const MAX_JAVA_GROWTH_MEGABYTES: u64 = MAX_GROWTH_MEGABYTES + 67;
 
 pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
