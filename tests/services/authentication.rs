@@ -10,6 +10,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use rustix::process::Signal;
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
@@ -188,6 +189,12 @@ impl Counters {
             self.feed(kafka);
             if is_satisfied(self) { Ok(()) } else { Err(self.logs()) }
         });
+    }
+
+    fn signal(&self, signal: Signal) {
+        for instance in &self.instances {
+            instance.signal(signal);
+        }
     }
 
     fn assert_running(&mut self) {

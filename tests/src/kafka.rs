@@ -11,6 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use kafka_protocol::messages::ListTransactionsRequest;
 use launch::distribution::Distribution;
 use launch::proc::identity::RunId;
 use rdkafka::config::ClientConfig;
@@ -19,7 +20,7 @@ use tempfile::TempDir;
 
 pub use self::shared::{SharedCluster, prepare};
 use crate::admin::block_on;
-use crate::{class_archive, file_lock, jars, poll, ports};
+use crate::{class_archive, file_lock, jars, poll, ports, protocol};
 
 /// The version that the embedded cluster is compared with.
 const VERSION: &str = "4.3.1";
@@ -177,6 +178,22 @@ impl Kafka {
         let Some(nodes) = &mut self.nodes else { return self.request(&format!("/stop/{index}")) };
         nodes.processes[index].kill().expect("the node can be killed");
         nodes.processes[index].wait().expect("the node exits");
+    }
+
+    /// Waits until the markers of all committed and aborted transactions are written. Open transactions stay open.
+    ///
+    /// Kafka skips the marker for a partition without a leader, and the transaction then hangs there (KAFKA-20734). So a
+    /// test suspends its producers and calls this before it kills the last replica of a partition.
+    pub fn wait_for_transaction_markers(&self) {
+        let ending = vec!["PrepareCommit".into(), "PrepareAbort".into()];
+        let request = ListTransactionsRequest::default().with_state_filters(ending);
+        // A probe can overtake a commit that a producer sent just before it was suspended.
+        poll::until_stable("all transaction markers are written", 60, Duration::from_secs(1), || {
+            let responses =
+                Vec::from_iter(self.addresses.iter().map(|address| protocol::request(address, 0, &request)));
+            let is_quiet = responses.iter().all(|one| one.error_code == 0 && one.transaction_states.is_empty());
+            if is_quiet { Ok(()) } else { Err(format!("{responses:?}")) }
+        });
     }
 
     /// Restarts the nodes that have exited. It does not wait for them.

@@ -19,3 +19,14 @@ pub fn until<T>(what: &str, seconds: u64, mut probe: impl FnMut() -> Result<T, S
         }
     }
 }
+
+/// Like [`until`], but returns only when every probe has succeeded for `duration`.
+#[track_caller]
+pub fn until_stable(what: &str, seconds: u64, duration: Duration, mut probe: impl FnMut() -> Result<(), String>) {
+    let mut since: Option<Instant> = None;
+    until(what, seconds, || {
+        probe().inspect_err(|_| since = None)?;
+        let stable = since.get_or_insert_with(Instant::now).elapsed();
+        if stable >= duration { Ok(()) } else { Err(format!("it has held for only {stable:?}")) }
+    });
+}

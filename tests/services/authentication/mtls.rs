@@ -1,5 +1,6 @@
 //! Client certificates: commands, `doctor`, unusable files, and rotation.
 
+use rustix::process::Signal;
 use topology_tests::kafka::Kafka;
 use topology_tests::{binary, poll};
 
@@ -45,7 +46,10 @@ pub(crate) fn client_certificates_work_and_rotate() {
     second.issue(&project, "counter", 2100);
     project.write("clients.pem", &second.root);
     counters.feed(&kafka);
+    counters.signal(Signal::STOP);
+    kafka.wait_for_transaction_markers();
     kafka.kill(0);
+    counters.signal(Signal::CONT);
     kafka.wait();
     counters.count_each_record_once(&kafka);
     console.assert_connected(&kafka);
