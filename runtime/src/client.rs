@@ -4,10 +4,12 @@
 //! * [`log_offsets`]: the start and end offsets of many partitions.
 //! * [`prefetch`]: the memory budget of all consumers.
 //! * [`producer`]: sends records and tracks their acknowledgements.
+//! * [`read_watch`]: a warning for a read that does not advance.
 //! * [`standalone`]: a consumer outside any group.
 
 pub(crate) mod config;
 pub(crate) mod log_offsets;
 pub(crate) mod prefetch;
 pub(crate) mod producer;
+pub(crate) mod read_watch;
 pub(crate) mod standalone;

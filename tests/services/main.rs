@@ -380,9 +380,12 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_copier_recovers_from_repeated_fencing,
         a_copier_recovers_from_end_txn_timeouts,
         a_copier_reconnects_after_metadata_without_brokers,
+        a_copier_that_waits_for_its_offsets_reports_the_end_of_an_outage,
         services_report_a_hanging_broker_and_shut_down_in_time,
         a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lost_record,
         a_service_whose_fetches_fail_is_not_ready,
+        an_open_transaction_that_blocks_a_first_start_is_reported,
+        an_open_transaction_that_blocks_a_restore_is_reported,
     }
     refusals as "" {
         a_refusal_that_stops_a_service_names_its_record,

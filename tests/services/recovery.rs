@@ -4,14 +4,15 @@
 use std::time::{Duration, Instant};
 
 use broker::{Action, Cluster, Fault, FaultEffect, RequestFault};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rustix::process::Signal;
 use topology_tests::poll;
 
-use crate::admin;
 use crate::exactly_once::assert_exactly_once;
 use crate::fleet::SHORT_SESSION;
 use crate::load::Load;
 use crate::process::Service;
+use crate::{admin, counts};
 
 const REPLACED: &str = "the transactional producer has failed and is replaced";
 
@@ -76,6 +77,31 @@ pub(crate) fn a_copier_reconnects_after_metadata_without_brokers() {
     });
 }
 
+/// The waiting consumer reports no statistics, so only the producers show whether a broker is reachable.
+pub(crate) fn a_copier_that_waits_for_its_offsets_reports_the_end_of_an_outage() {
+    let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let copier = Service::start("copier once", &cluster, &SHORT_SESSION);
+    // Each of its two producers commits offsets.
+    for order in ["first", "second"] {
+        admin::write(&cluster, "orders", 0, &[order]);
+        admin::wait_caught_up(&cluster, "copiers", "orders");
+    }
+    let outage = Fault::BrokerStopped { broker: 1 };
+    cluster.inject(outage.clone()).expect("a fault can be injected");
+    copier.wait_for("no broker can be reached", 1);
+    copier.wait_for("partitions were lost", 1);
+    let loading = FaultEffect::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() };
+    cluster.inject(Fault::Requests(RequestFault::api("OffsetFetch", loading))).expect("a fault can be injected");
+    cluster.lift(&outage).expect("the fault is active");
+
+    poll::until_stable("the copier reports only its offsets", 60, Duration::from_secs(6), || {
+        let reasons = copier.ready_until("the copier responds", |_| true)["reasons"].to_string();
+        let is_accurate = reasons.contains("waiting for the committed offsets") && !reasons.contains("no broker");
+        if is_accurate { Ok(()) } else { Err(reasons) }
+    });
+}
+
 pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
     let cluster = admin::cluster();
     admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
@@ -127,4 +153,54 @@ pub(crate) fn a_service_whose_fetches_fail_is_not_ready() {
     cluster.lift(&failing).expect("the fault is active");
     reader.wait_for("handled order", 1);
     reader.wait_ready();
+}
+
+/// Without committed offsets, the service searches its changelogs for checkpoints.
+pub(crate) fn an_open_transaction_that_blocks_a_first_start_is_reported() {
+    reports_an_open_changelog_transaction(|_| {});
+}
+
+pub(crate) fn an_open_transaction_that_blocks_a_restore_is_reported() {
+    reports_an_open_changelog_transaction(|cluster| {
+        let counter = Service::start("counter", cluster, &[]);
+        wait_for_counts(cluster, &counter, 2);
+        counter.stop();
+    });
+}
+
+/// Asserts that a counter which starts after `prepare` names an open transaction in its changelog, and continues when
+/// that transaction ends.
+fn reports_an_open_changelog_transaction(prepare: impl FnOnce(&Cluster)) {
+    const CHANGELOG: &str = "counters-orders-changelog";
+    const TIMEOUT: Duration = Duration::from_secs(30);
+    let cluster = admin::cluster();
+    counts::create_topics(&cluster);
+    counts::write_rates(&cluster);
+    admin::write(&cluster, "orders", 0, &["0", "1"]);
+    prepare(&cluster);
+
+    let offset = admin::end_offset(&cluster, CHANGELOG, 3);
+    let producer: BaseProducer =
+        admin::client(&cluster, &[("transactional.id", "other"), ("transaction.timeout.ms", "600000")]);
+    producer.init_transactions(TIMEOUT).and_then(|()| producer.begin_transaction()).expect("a transaction begins");
+    producer.send(BaseRecord::to(CHANGELOG).partition(3).key("key").payload("value")).expect("there is room");
+    producer.flush(TIMEOUT).expect("the record is written");
+    let counter = Service::start("counter", &cluster, &[]);
+    let warning = format!("reading {CHANGELOG}[3] has waited at offset {offset} of");
+    counter.wait_for(&warning, 1);
+
+    producer.abort_transaction(TIMEOUT).expect("the transaction is aborted");
+    counter.wait_ready();
+    admin::write(&cluster, "orders", 0, &["2", "3"]);
+    wait_for_counts(&cluster, &counter, 4);
+    let log = counter.stop();
+    assert_eq!(log.matches(&warning).count(), 1, "{log}");
+}
+
+fn wait_for_counts(cluster: &Cluster, counter: &Service, orders: usize) {
+    let emitted = poll::until("every order is counted", 60, || {
+        let emitted = counts::emitted_counts(cluster);
+        if emitted.len() >= orders { Ok(emitted) } else { Err(counter.output()) }
+    });
+    counts::assert_exact(&emitted, orders);
 }

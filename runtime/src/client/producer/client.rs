@@ -5,6 +5,7 @@
 //! can be reordered with records that were sent later.
 
 mod reported;
+mod statistics;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -308,6 +309,13 @@ impl ClientContext for Callbacks {
     fn error(&self, error: KafkaError, reason: &str) {
         config::note_client_error(&error, reason, &self.state.readiness);
         self.state.errored.notify_one();
+    }
+
+    fn stats_raw(&self, json: &[u8]) {
+        match statistics::parse(json) {
+            Ok(statistics) => self.stats(statistics),
+            Err(error) => tracing::error!(target: "kafka", "cannot parse the statistics of a producer: {error}"),
+        }
     }
 
     fn stats(&self, statistics: Statistics) {

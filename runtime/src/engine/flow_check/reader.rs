@@ -14,6 +14,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::flow_record::{FlowRecord, TailSearch};
 
 use crate::client::log_offsets;
+use crate::client::read_watch::ReadWatch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::librdkafka::PartitionQueue;
 use crate::service::Shutdown;
@@ -46,6 +47,7 @@ struct RangeRead<'s> {
     search: &'s mut TailSearch,
     offsets: Range<i64>,
     queue: PartitionQueue,
+    watch: ReadWatch,
 }
 
 impl HistoryReader {
@@ -154,7 +156,7 @@ impl HistoryReader {
             assigned.add_partition_offset(topic, 0, Offset::Offset(offsets.start))?;
             let queue = PartitionQueue::open(client, topic, 0);
             let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
-            reads.push(RangeRead { topic, search, offsets, queue });
+            reads.push(RangeRead { topic, search, offsets, queue, watch: ReadWatch::default() });
         }
         if reads.is_empty() {
             return Ok(false);
@@ -202,6 +204,7 @@ impl RangeRead<'_> {
             };
             self.offsets.start = self.offsets.start.max(next);
         }
+        self.watch.observe(self.topic, 0, self.offsets.clone());
         Ok(())
     }
 }

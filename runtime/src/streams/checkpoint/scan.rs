@@ -11,6 +11,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::format::{InputOffset, OffsetCheckpoint, READ_KEY, ReadPartitions, is_announcement, is_reserved};
 use super::placement::{self, Placement};
+use crate::client::read_watch::ReadWatch;
 use crate::service::Shutdown;
 use crate::streams::admin_io::{Consumer as _, Fetched, PartitionQueue, QuietContext};
 use crate::streams::state::evolution::is_schema_key;
@@ -126,7 +127,8 @@ impl Scan {
             let from = self.next.get(&tp).map_or(Offset::Beginning, |next| Offset::Offset(*next));
             assigned.add_partition_offset(topic, partition, from)?;
             let queue = PartitionQueue::open(&client, topic, partition);
-            unread.push((tp, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
+            let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
+            unread.push((tp, end, queue, ReadWatch::default()));
         }
         client.assign(&assigned)?;
         while !unread.is_empty() {
@@ -135,15 +137,16 @@ impl Scan {
             }
             client.poll(Duration::ZERO);
             let mut taken = 0;
-            for (tp, _, queue) in &unread {
+            for (tp, end, queue, watch) in &mut unread {
                 let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*tp));
                 for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
                     next = next.max(self.add(*tp, fetched)?);
                 }
                 self.next.insert(*tp, next);
+                watch.observe(tp.0, tp.1, next..*end);
                 taken += batch.len();
             }
-            unread.retain(|(tp, end, _)| self.next(*tp) < *end);
+            unread.retain(|(tp, end, ..)| self.next(*tp) < *end);
             if taken == 0 {
                 thread::sleep(POLL_INTERVAL);
             }

@@ -14,6 +14,7 @@ use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::of_store;
+use crate::client::read_watch::ReadWatch;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::TopicId;
@@ -82,9 +83,11 @@ impl ChangelogRead {
         (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<u64, ServiceError> {
         let (mut reported, mut records) = (Instant::now(), 0);
+        let mut watch = ReadWatch::default();
         while self.next < self.end && !partition_state.is_halted() && state.check_disks().is_ok() {
             let before = self.next;
             records += self.take(state)?;
+            watch.observe(self.topic, partition_state.partition(), self.next..self.end);
             self.checkpoint(state);
             if reported.elapsed() > REPORT_INTERVAL {
                 reported = Instant::now();
