@@ -49,6 +49,7 @@ const SCENARIOS: &[Scenario] = scenarios! {
     offsets::topics_are_read_again_only_if_they_are_recreated,
     outages::outages_of_brokers_and_the_registry_lose_nothing,
     outages::startup_errors_name_their_remedy,
+    prefetching::prefetching_for_blocked_partitions_loses_nothing_in_a_rebalance,
     prefetching::prefetching_for_blocked_partitions_stops_no_other,
     prefetching::prefetching_is_bounded_and_keeps_the_order,
     shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,

@@ -67,8 +67,24 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     expect_results(&system, service, &[JOBS; PARTITIONS as usize], job);
 }
 
-/// One fetch for each blocked partition exceeds Java's heap, and has more records than one poll returns.
 pub(super) fn prefetching_for_blocked_partitions_stops_no_other(subject: Subject) {
+    block_partitions(subject, &[], |_| {});
+}
+
+pub(super) fn prefetching_for_blocked_partitions_loses_nothing_in_a_rebalance(subject: Subject) {
+    for protocol in ["classic", "consumer"] {
+        let protocol = ("TOPOLOGY_KAFKA_GROUP_PROTOCOL", protocol);
+        block_partitions(subject, &[protocol], |system| {
+            let other = system.start(&[protocol, ("TOPOLOGY_INSTANCE", "1")]);
+            other.wait_for("waiting for release", 1);
+            other.kill();
+        });
+    }
+}
+
+/// Calls `meanwhile` while the handlers of all partitions but one are blocked. One fetch for each blocked partition
+/// exceeds Java's heap, and has more records than one poll returns.
+fn block_partitions(subject: Subject, variables: &[(&str, &str)], meanwhile: impl FnOnce(&System)) {
     const BLOCKED: i32 = 160;
     const BACKLOG: usize = 2200;
     if subject.language == Language::Python {
@@ -91,10 +107,11 @@ pub(super) fn prefetching_for_blocked_partitions_stops_no_other(subject: Subject
         writer.flush(TIMEOUT).expect("the records are written");
     };
     (1..=BLOCKED).for_each(write);
-    let service = system.start(&[("_JAVA_OPTIONS", "-Xmx128m")]);
+    let service = system.start(&[variables, &[("_JAVA_OPTIONS", "-Xmx128m")]].concat());
     service.wait_for("waiting for release", BLOCKED as usize);
     write(0);
     system.wait_committed(&service, 0, i64::try_from(BACKLOG).expect("the backlog is small"));
+    meanwhile(&system);
 
     system.put("release", "");
     expect_results(&system, service, &[BACKLOG; BLOCKED as usize + 1], job);

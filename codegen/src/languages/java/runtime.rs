@@ -76,6 +76,7 @@ fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
             "Progress.java",
             "Readiness.java",
             "RecordProcessor.java",
+            "Refetcher.java",
             "Registry.java",
             "RegistryClient.java",
             "RegistryException.java",

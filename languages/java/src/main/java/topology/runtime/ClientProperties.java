@@ -93,7 +93,7 @@ final class ClientProperties {
                 .forEach(fixed -> variables.problem(variable, "`" + name + "` cannot be changed: " + fixed.reason()));
     }
 
-    private boolean usesConsumerProtocol() {
+    boolean usesConsumerProtocol() {
         return "consumer".equalsIgnoreCase(overrides.get("group.protocol"));
     }
 

@@ -70,6 +70,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final String group;
     private final boolean stopsAtGap;
     private final Positions positions;
+    private final Refetcher refetcher;
     private final Progress progress;
     private final Backpressure backpressure = new Backpressure();
     private final ExecutorService inOrder = Executors.newCachedThreadPool(Threads.named("partition"));
@@ -102,6 +103,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         group = connection.namespace.prefix() + pipeline.service.group;
         stopsAtGap = connection.stopsAtGap;
         positions = new Positions(consumer, cluster);
+        refetcher = new Refetcher(consumer, connection.clients);
         progress = new Progress(pipeline, cluster, connection.stuckAfter);
         int threads = pipeline.service.concurrency;
         byKey = threads == 0
@@ -181,8 +183,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         backpressure.update(tasks.values(), cluster.ends, now);
         for (PartitionTask task : List.copyOf(tasks.values())) {
             if (task.prefetch == Prefetch.DROPPED) {
-                seekToDropped(task);
-                task.prefetch = Prefetch.STALE;
+                refetcher.outdate(task);
             }
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
@@ -198,7 +199,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         }
         try {
             Duration timeout = isAnyPaused ? POLL_WHILE_PAUSED : POLL;
-            dispatch(consumer.poll(isAnyStale ? Duration.ZERO : timeout));
+            dispatch(consumer.poll(isAnyStale ? refetcher.pollTimeout(tasks.values()) : timeout));
             if (isAnyStale) {
                 discardStale();
             }
@@ -239,11 +240,6 @@ final class GroupMember implements ConsumerRebalanceListener {
         task.prefetch = Prefetch.DROPPED;
         task.droppedEpoch = records.get(count).leaderEpoch();
         return count == 0 ? null : task.add(List.copyOf(records.subList(0, count)), firstDropped);
-    }
-
-    /** The leader epoch lets the client notice if the log was truncated meanwhile. */
-    private void seekToDropped(PartitionTask task) {
-        consumer.seek(task.partition, new OffsetAndMetadata(task.end(), task.droppedEpoch, ""));
     }
 
     /** Pauses the partitions whose stale records a poll has freed. */
@@ -321,7 +317,7 @@ final class GroupMember implements ConsumerRebalanceListener {
             return;
         }
         if (task.prefetch == Prefetch.DISCARDED) {
-            seekToDropped(task);
+            refetcher.seekToDropped(task);
             task.prefetch = Prefetch.VALID;
         }
         consumer.resume(List.of(task.partition));
