@@ -90,7 +90,7 @@ pub(crate) fn a_copier_that_waits_for_its_offsets_reports_the_end_of_an_outage()
     let outage = Fault::BrokerStopped { broker: 1 };
     cluster.inject(outage.clone()).expect("a fault can be injected");
     copier.wait_for("no broker can be reached", 1);
-    copier.wait_for("partitions were lost", 1);
+    copier.ready_until("its session expires", |ready| ready["reasons"].to_string().contains("rejoining group"));
     let loading = FaultEffect::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("OffsetFetch", loading))).expect("a fault can be injected");
     cluster.lift(&outage).expect("the fault is active");
