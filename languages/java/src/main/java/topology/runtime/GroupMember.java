@@ -231,6 +231,11 @@ final class GroupMember implements ConsumerRebalanceListener {
 
     /** Queues the records that the task has room for. It calls no client, whose error would lose the poll. */
     private @Nullable Segment admit(PartitionTask task, List<ConsumerRecord<byte[], byte[]>> records) {
+        if (task.prefetch == Prefetch.STALE && !records.get(0).leaderEpoch().equals(task.droppedEpoch)) {
+            // The log may have been truncated. The client checks that when the partition resumes.
+            task.prefetch = Prefetch.DROPPED;
+            return null;
+        }
         int count = backpressure.admitted(task, records);
         if (count == records.size()) {
             task.prefetch = Prefetch.VALID;
