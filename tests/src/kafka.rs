@@ -189,8 +189,8 @@ impl Kafka {
         let request = ListTransactionsRequest::default().with_state_filters(ending);
         // A probe can overtake a commit that a producer sent just before it was suspended.
         poll::until_stable("all transaction markers are written", 60, Duration::from_secs(1), || {
-            let responses =
-                Vec::from_iter(self.addresses.iter().map(|address| protocol::request(address, 0, &request)));
+            let responses: Vec<_> =
+                self.addresses.iter().map(|address| protocol::request(address, 0, &request)).collect();
             let is_quiet = responses.iter().all(|one| one.error_code == 0 && one.transaction_states.is_empty());
             if is_quiet { Ok(()) } else { Err(format!("{responses:?}")) }
         });
