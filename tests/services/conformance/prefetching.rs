@@ -15,13 +15,13 @@ use crate::admin::{self, Servers as _};
 use crate::process::Service;
 
 const PARTITIONS: i32 = 1000;
-/// The backlog takes over 400 MB in a client, and a fiftieth of that in the log.
+/// The backlog takes over 400 MB in a client, and a ninetieth of that in the log.
 const JOBS: usize = 100;
 const JOB_BYTES: usize = 4000;
 const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_rate: 256KiB }] }\n";
 /// The budget, two batches of 20 kB for each partition, and the allocator's overhead.
 const MAX_GROWTH_MEGABYTES: u64 = 200;
-/// Python cannot resize the fetches of a running client, which decompresses 3 MiB of responses at once.
+/// Python cannot resize the fetches of a running client, which decompresses 2 MiB of responses at once.
 const MAX_PYTHON_GROWTH_MEGABYTES: u64 = 280;
 /// Each blocked Java handler occupies a thread, and their stacks take 67 MB.
 const MAX_JAVA_GROWTH_MEGABYTES: u64 = MAX_GROWTH_MEGABYTES + 67;

@@ -18,7 +18,8 @@ _RECORDS_PER_SECOND = 500e3
 _BROKER_TIME = 0.004
 _MIN_FETCH = 128 << 10
 _MAX_FETCH = 1 << 20
-_MAX_RESPONSES = 3 << 20
+_MIN_RESPONSE = 512 << 10
+_MAX_RESPONSES = 2 << 20
 _PARTITIONS_PER_FETCH = 32
 """Brokers fill a response in the order of the request, so it must have room for many partitions."""
 _PIPELINING_FROM = 0.008
@@ -50,7 +51,9 @@ def prefetching(round_trip: float, partitions: int, brokers: int, overrides: Map
     }
     if partitions * _MIN_FETCH > max_window:
         # The sizes of the partitions no longer bound the responses, of which each broker sends one at a time.
-        sizes["fetch.max.bytes"] = max(min(window, _MAX_RESPONSES) // brokers, _MAX_FETCH)
+        sizes["fetch.max.bytes"] = max(min(window, _MAX_RESPONSES) // brokers, _MIN_RESPONSE)
+        # librdkafka refuses a smaller response size than this. A consumer still receives larger records.
+        sizes["message.max.bytes"] = _MIN_RESPONSE
     return {name: size for name, size in sizes.items() if name not in overrides}
 
 
