@@ -79,6 +79,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "counter" => counts::counter(info("counter")).holds_back(&[]).run(),
         "meter" => crate::added_partitions::meter(info("meter")).run(),
         "census" => crate::budget::census(info("census")).run(),
+        "expander" => crate::large_transactions::expander(info("expander")).run(),
         "delaying counter" => counts::counter(info("counter")).holds_back(&[("counts", "stage `seldom`")]).run(),
         "counter without rates" => counts::without_rates(info("counter")).holds_back(&[]).run(),
         "counter without counts" => counts::without_counts(info("counter")).holds_back(&[]).run(),

@@ -37,6 +37,7 @@ mod interchange;
 mod java_versions;
 mod kills;
 mod languages;
+mod large_transactions;
 mod late_requests;
 mod load;
 mod mirror;
@@ -353,6 +354,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         rows_committed_in_sqlite_are_relayed_once_and_in_order,
     }
     outbox as "late_requests::" { an_outbox_relay_fences_its_late_commits }
+    large_transactions as "large_transactions::" {
+        a_fenced_client_a_kill_and_slow_brokers_lose_nothing,
+        a_transaction_that_would_time_out_is_repeated_in_parts,
+        a_configured_timeout_keeps_transactions_small,
+    }
     pipelining as "pipelining::" {
         a_configured_timeout_holds_behind_a_first_record,
         a_refused_first_batch_is_neither_lost_nor_overtaken,

@@ -31,6 +31,8 @@ pub(crate) const BATCH_BYTES: u32 = 1_000_000;
 /// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
+/// A transactional producer has a smaller queue, because the records are also buffered until their commit.
+pub(crate) const TRANSACTION_QUEUED_RECORDS: usize = 20_000;
 pub(crate) const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
 pub(crate) const STICKY_LINGER: &str = "sticky.partitioning.linger.ms";
 const TRANSACTION_LINGER_MS: usize = 500;
@@ -101,8 +103,7 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
         // No gate is needed, because a lost first batch aborts the transaction.
         .set(IN_FLIGHT, if is_overridden(service, STICKY_LINGER) { "1" } else { "5" })
-        // A smaller queue, because the records are also buffered until their commit.
-        .set("queue.buffering.max.messages", "20000")
+        .set("queue.buffering.max.messages", TRANSACTION_QUEUED_RECORDS.to_string())
         // If a process disappears permanently, its open transaction blocks `read_committed` consumers for this long.
         // The records of a transaction that times out are written again in the next one.
         .set("transaction.timeout.ms", "30000")

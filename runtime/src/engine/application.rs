@@ -27,7 +27,7 @@ use super::offset_metadata::MemberMetadata;
 use super::output::Output;
 use super::policy::{OnError, Start};
 use super::savepoint::{SavepointExchange, follower};
-use super::transactions::Transactions;
+use super::transactions::{Sizing, Transactions};
 use crate::client::config;
 use crate::client::producer::Producer;
 use crate::schema::format::Format;
@@ -249,7 +249,7 @@ impl<R: Clone> Application<R> {
         }
         service.look_up(topics).await?;
         let config = if self.exactly_once {
-            config::transactional_config(service, topics, self.group)
+            Sizing::of(service).configure(config::transactional_config(service, topics, self.group))
         } else {
             config::processor_config(service, topics)
         };
@@ -269,7 +269,9 @@ impl<R: Clone> Application<R> {
         let inputs = self.inputs.iter().map(|schemas| schemas.topic);
         let offset_metadata = Arc::new(MemberMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
         let begin = |producer| {
-            block_in_place(|| Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata)))
+            block_in_place(|| {
+                Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata), Sizing::of(service))
+            })
         };
         let failure_router = |producer| FailureRouter::new(self.failure_topics, producer, self.info.name);
         Ok(Membership {

@@ -13,7 +13,7 @@
 //! * `refused`: finds the record that a broker refuses.
 //! * `fenced`: replaces clients that are fenced or have failed.
 //! * `torn`: stops the service if a transaction has ended too early.
-//! * `memory`: bounds the pending commits while the brokers are slow.
+//! * `memory`: bounds the pending commits while the brokers are slow. `sizing`: selects the bound.
 //! * `round_trip`: how distant the brokers are.
 
 mod commit_loop;
@@ -23,13 +23,16 @@ mod packer;
 mod pending;
 mod refused;
 mod round_trip;
+mod sizing;
 mod topic_check;
 mod torn;
 mod write;
 mod writers;
 
 pub(crate) use pending::ProcessedOffset;
+pub(crate) use sizing::Sizing;
 
+use std::cell::Cell;
 use std::fmt;
 use std::sync::atomic::AtomicUsize;
 use std::sync::mpsc::{Sender, channel};
@@ -85,8 +88,9 @@ impl Transactions {
         producer: &Producer,
         shutdown: &Shutdown,
         offset_metadata: Arc<MemberMetadata>,
+        sizing: Sizing,
     ) -> Result<Self, ServiceError> {
-        let (new, commit_loop) = Self::open(producer, shutdown, offset_metadata)?;
+        let (new, commit_loop) = Self::open(producer, shutdown, offset_metadata, sizing)?;
         thread::Builder::new()
             .name("transactions".to_owned())
             .spawn(move || commit_loop.run())
@@ -99,6 +103,7 @@ impl Transactions {
         producer: &Producer,
         shutdown: &Shutdown,
         offset_metadata: Arc<MemberMetadata>,
+        sizing: Sizing,
     ) -> Result<(Self, CommitLoop), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);
@@ -121,6 +126,8 @@ impl Transactions {
             open: Vec::new(),
             attempted: 0,
             round_trip: Arc::default(),
+            sizing: Arc::new(sizing),
+            queue_room: Cell::new(0),
             probes: Vec::new(),
             writers: Writers::of(producer)?,
         };
@@ -131,7 +138,8 @@ impl Transactions {
         }
         let sending_offsets = Arc::clone(&commit_loop.sending_offsets);
         let round_trip = Arc::clone(&commit_loop.round_trip);
-        let (producer, memory) = (producer.clone(), PendingMemory::default());
+        let memory = PendingMemory::new(Arc::clone(&commit_loop.sizing));
+        let producer = producer.clone();
         Ok((
             Self { producer, requests, group, sending_offsets, memory, round_trip, tasks_behind: Arc::default() },
             commit_loop,

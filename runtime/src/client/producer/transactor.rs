@@ -31,6 +31,11 @@ pub(crate) trait Transactor: Send + Sync {
     /// Enqueues a record, unless the queue is full.
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode>;
 
+    /// An upper bound of the records in the queue. A simulated client has none.
+    fn queued(&self) -> usize {
+        0
+    }
+
     /// Waits until all written records are acknowledged or have failed. Returns the number still in flight.
     fn flush(&self, limit: Duration) -> usize;
 
@@ -147,6 +152,10 @@ impl Transactor for PolledWriter {
             Err(RDKafkaErrorCode::UnknownPartition) => write(record),
             written => written,
         }
+    }
+
+    fn queued(&self) -> usize {
+        self.writer.in_flight()
     }
 
     fn flush(&self, limit: Duration) -> usize {

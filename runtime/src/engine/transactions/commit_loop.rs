@@ -1,17 +1,18 @@
 //! The loop of the commit thread: runs one transaction after another, and repeats those that are aborted.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
 use std::time::Duration;
 
-use super::GroupOffsets;
 use super::pending::{PendingCommit, Request};
 use super::refused::RefusedOutput;
 use super::round_trip::CommitRoundTrip;
 use super::topic_check::TopicCheck;
 use super::writers::Writers;
+use super::{GroupOffsets, Sizing};
 use crate::client::producer::Producer;
 use crate::client::producer::acks::AckBatch;
 use crate::client::producer::limits::Refusal;
@@ -44,12 +45,15 @@ pub(crate) struct CommitLoop {
     pub(super) probes: Vec<Probe>,
     pub(super) writers: Writers,
     pub(super) round_trip: Arc<CommitRoundTrip>,
+    pub(super) sizing: Arc<Sizing>,
+    /// How many records may be written before the client's queue is measured again.
+    pub(super) queue_room: Cell<usize>,
 }
 
 /// Which pending commits a transaction includes, and how their records are batched.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TransactionExtent {
-    /// All pending commits, batched by the client.
+    /// All pending commits that can be written in time, batched by the client.
     All,
     /// Only the first pending commit, in small batches. Each record from index `singly_from` on gets its own batch.
     First { singly_from: usize },
@@ -158,7 +162,12 @@ impl CommitLoop {
         let mut backoff = Backoff::new(Duration::from_millis(50), MAX_BACKOFF);
         let mut extent = TransactionExtent::All;
         while !self.open.is_empty() {
-            let (reason, narrower) = match self.try_commit(extent) {
+            let started = self.writer().now();
+            let outcome = self.try_commit(extent);
+            let committed = &self.open[..*outcome.as_ref().unwrap_or(&0)];
+            let records = committed.iter().map(|pending| pending.written.len()).sum();
+            self.sizing.note_transaction(records, self.writer().now() - started, self.round_trip.if_distant());
+            let (reason, narrower) = match outcome {
                 Ok(commits) => {
                     let mut ack_batch = AckBatch::new(self.producer.shared.client.ack_registry());
                     self.open.drain(..commits).for_each(|pending| ack_batch.settle(pending.receipt, Ok(())));
@@ -242,11 +251,10 @@ impl CommitLoop {
     /// Runs one transaction. Returns the number of pending commits that it included.
     fn try_commit(&mut self, extent: TransactionExtent) -> Result<usize, Aborted> {
         self.begin()?;
-        match extent {
+        let commits = match extent {
             TransactionExtent::All => self.write_all()?,
-            TransactionExtent::First { singly_from } => self.write_first(singly_from)?,
-        }
-        let commits = if extent == TransactionExtent::All { self.open.len() } else { 1 };
+            TransactionExtent::First { singly_from } => self.write_first(singly_from).map(|()| 1)?,
+        };
         let written = &self.open[..commits];
         let topic_check = TopicCheck::start(self, written);
         self.write_broadcasts(written)?;

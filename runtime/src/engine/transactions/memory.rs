@@ -1,21 +1,17 @@
 //! Tracks the memory of a service's uncommitted output.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Tasks wait for their commits once pending output takes this many bytes. A memory budget selects the lower limit.
-const MAX_BYTES: usize = 20 << 20;
-const MAX_BYTES_WITH_BUDGET: usize = 8 << 20;
-/// How many batches of the maximum size fit into the memory limit.
-const BATCHES: usize = 8;
+use super::Sizing;
 
 /// The memory of all pending commits.
 #[derive(Debug, Default)]
 pub(crate) struct PendingMemory {
     total: Arc<AtomicUsize>,
-    has_budget: AtomicBool,
+    sizing: Arc<Sizing>,
     #[cfg(test)]
-    pub(crate) has_tiny_batches: AtomicBool,
+    pub(crate) has_tiny_batches: std::sync::atomic::AtomicBool,
 }
 
 /// The share of one pending commit, which is released on drop.
@@ -26,6 +22,10 @@ pub(super) struct Reservation {
 }
 
 impl PendingMemory {
+    pub(super) fn new(sizing: Arc<Sizing>) -> Self {
+        Self { sizing, ..Self::default() }
+    }
+
     pub(super) fn reserve(&self, bytes: usize) -> Reservation {
         self.total.fetch_add(bytes, Ordering::Relaxed);
         Reservation { total: Arc::clone(&self.total), bytes }
@@ -33,7 +33,7 @@ impl PendingMemory {
 
     /// Lowers the limits, because the service has a memory budget.
     pub(crate) fn restrict(&self) {
-        self.has_budget.store(true, Ordering::Relaxed);
+        self.sizing.note_budget();
         crate::librdkafka::return_large_blocks();
     }
 
@@ -43,7 +43,7 @@ impl PendingMemory {
 
     /// Whether so little is pending, even with this many more bytes, that no task will wait for memory soon.
     pub(crate) fn has_spare(&self, bytes: usize) -> bool {
-        !self.has_budget.load(Ordering::Relaxed) && self.total.load(Ordering::Relaxed) + bytes < MAX_BYTES / 2
+        !self.sizing.has_budget() && self.total.load(Ordering::Relaxed) + bytes < self.limit() / 2
     }
 
     /// A batch is closed once its buffered output takes this many bytes.
@@ -52,11 +52,11 @@ impl PendingMemory {
         if self.has_tiny_batches.load(Ordering::Relaxed) {
             return 1;
         }
-        self.limit() / BATCHES
+        self.sizing.limits().batch_bytes
     }
 
     fn limit(&self) -> usize {
-        if self.has_budget.load(Ordering::Relaxed) { MAX_BYTES_WITH_BUDGET } else { MAX_BYTES }
+        self.sizing.limits().pending_bytes
     }
 }
 

@@ -25,12 +25,10 @@ const FEW_RECORDS: usize = 1000;
 const MAX_POSTPONEMENT: Duration = Duration::from_millis(500);
 /// How long a transaction may keep writing a backlog that built up during the previous commit.
 const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
-/// The approximate maximum number of records in a transaction.
-const MAX_TRANSACTION_RECORDS: usize = 100_000;
 
 impl CommitLoop {
-    /// Writes the pending commits, and those that arrive within the commit interval.
-    pub(super) fn write_all(&mut self) -> Result<(), Aborted> {
+    /// Writes the pending commits, and those that arrive within the commit interval. Returns how many it has written.
+    pub(super) fn write_all(&mut self) -> Result<usize, Aborted> {
         let started = self.writer().now();
         self.postpone();
         let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
@@ -38,13 +36,17 @@ impl CommitLoop {
         let short_interval =
             self.round_trip.if_distant().map_or(SHORT_COMMIT_INTERVAL, |time| time.min(COMMIT_INTERVAL));
         let mut packer = Packer::default();
-        for pending in &self.open {
+        for (index, pending) in self.open.iter().enumerate() {
             records += self.write(pending, &mut packer)?;
+            // A transaction that has timed out is repeated in parts, because the whole would time out again.
+            if self.writer().now() - started >= MAX_WRITE_TIME {
+                return packer.finish(self).map(|()| index + 1);
+            }
         }
         if self.open.iter().any(|pending| pending.is_awaited) || !self.probes.is_empty() {
             end = started;
         }
-        while records < MAX_TRANSACTION_RECORDS && self.writer().now() - started < MAX_WRITE_TIME {
+        while records < self.sizing.limits().records && self.writer().now() - started < MAX_WRITE_TIME {
             let next = self.requests.try_recv().or_else(|_| {
                 // Stop waiting for requests if a partition is halted, because its revocation waits for this commit.
                 // Check that only when the channel is empty: a scan of all pending commits costs more than writing a
@@ -79,7 +81,7 @@ impl CommitLoop {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-        packer.finish(self)
+        packer.finish(self).map(|()| self.open.len())
     }
 
     /// Collects further commits while all may be postponed. Nothing is written yet, so the brokers see no open transaction.
@@ -134,6 +136,7 @@ impl CommitLoop {
     /// Writes a record, waiting while the client's queue is full.
     pub(super) fn write_one(&self, record: &Outgoing<'_>) -> Result<(), Aborted> {
         self.producer.note_size(record);
+        self.limit_queue();
         loop {
             match self.writer().write(record) {
                 Ok(()) => return Ok(()),
@@ -156,6 +159,18 @@ impl CommitLoop {
                 }
             }
         }
+    }
+
+    /// Flushes briefly if the queue has reached the limit of its sizing. The next record is written in any case, because
+    /// that reports the failure of a client whose queue will never drain.
+    fn limit_queue(&self) {
+        let Some(limit) = self.sizing.queue_limit() else { return };
+        if self.queue_room.get() == 0 {
+            let queued = self.writer().queued();
+            let queued = if queued < limit { queued } else { self.writer().flush(POLL_INTERVAL) };
+            self.queue_room.set(limit.saturating_sub(queued));
+        }
+        self.queue_room.update(|room| room.saturating_sub(1));
     }
 
     /// Fails if a written record has failed since the transaction began.

@@ -24,7 +24,7 @@ use crate::engine::partition_state::PartitionState;
 use crate::engine::policy::OnError;
 use crate::engine::queue::{MemoryPartition, RecordQueue};
 use crate::engine::savepoint::SavepointExchange;
-use crate::engine::transactions::{GroupOffsets, ProcessedOffset, Transactions};
+use crate::engine::transactions::{GroupOffsets, ProcessedOffset, Sizing, Transactions};
 use crate::engine::worker::TaskContext;
 use crate::librdkafka::GroupMetadata;
 use crate::processor::Processor;
@@ -156,8 +156,9 @@ impl Instance {
         let membership =
             Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
-        let (transactions, commit_thread) = Transactions::open(&parts.application.producer, &shutdown, Arc::default())
-            .expect("the simulated producer can be initialized");
+        let (transactions, commit_thread) =
+            Transactions::open(&parts.application.producer, &shutdown, Arc::default(), Sizing::default())
+                .expect("the simulated producer can be initialized");
         transactions.of(Arc::clone(&membership));
         if !packed.is_empty() && number.is_multiple_of(3) {
             // A batch then ends with every record that has output, and so commits end within packs.
