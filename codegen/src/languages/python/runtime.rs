@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 62] = runtime_sources!(
+const SOURCES: [(&str, &str); 65] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -45,10 +45,12 @@ const SOURCES: [(&str, &str); 62] = runtime_sources!(
         "listener.py",
         "logs.py",
         "loop_sender.py",
+        "losses.py",
         "message.py",
         "metrics.py",
         "offsets.py",
         "output.py",
+        "owner_watch.py",
         "partition.py",
         "partitioner.py",
         "probes.py",
@@ -72,6 +74,7 @@ const SOURCES: [(&str, &str); 62] = runtime_sources!(
         "values.py",
         "variables.py",
         "workers.py",
+        "write_watch.py",
     ]
 );
 const PROTOBUF: [(&str, &str); 2] =

@@ -9,10 +9,10 @@ In reading order:
 * `topic`: the binding of a topic, which also works with a bare client.
 * `service`, `metrics`, `status`, `listener`, `host`, `probes`: the state of services, and its HTTP routes.
 * `forks`, `signals`, `process`, `running`: a service as a process, or inside an application.
-* `tuning`, `partitioner`, `renewal`, `cluster`, `sender`: writing records.
-* `delivery`, `first_batch`, `session`, `lifetime`, `channel`, `async_producer`, `producer`: producers.
+* `tuning`, `partitioner`, `renewal`, `write_watch`, `cluster`, `sender`: writing records.
+* `losses`, `delivery`, `first_batch`, `session`, `lifetime`, `channel`, `async_producer`, `producer`: producers.
 * `partition`, `failure`, `output`, `processor`, `workers`, `progress`, `group`, `consumer`: consumers.
-* `offsets`, `gaps`, `backpressure`, `fetch_watch`: parts of the group member.
+* `offsets`, `gaps`, `backpressure`, `fetch_watch`, `owner_watch`: parts of the group member.
 * `batch`, `deadline`, `handler_context`, `loop_sender`: parts of the workers.
 * `testing`: services without a cluster.
 """

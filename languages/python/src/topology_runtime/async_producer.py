@@ -39,8 +39,8 @@ class BaseAsyncProducer:
     async def flush(self) -> None:
         """Waits until the records queued so far are acknowledged. Raises `SendError` if any was not written."""
         if (local := self._channel.own()) is not None:
-            await local.session.flush().wait_async()
-            local.session.tracker.raise_losses()
+            with local.session.losses.flush():
+                await local.session.flush().wait_async()
 
     async def close(self) -> None:
         """Flushes for up to 17 seconds, and disconnects. Raises `ServiceError` if a record may be lost."""
@@ -56,7 +56,17 @@ class BaseAsyncProducer:
         timestamp: int | None,
         partition: int | None,
     ) -> None:
-        outcome = await self._submit(self._queue_or_send, topic, (key, value, headers, timestamp, partition))
+        outcome: bool | Receipt[Delivery] | None = None
+        # The usual case needs none of the waiting of `_submit`.
+        if (session := self._channel.buffering) is not None and not self._backlogs:
+            try:
+                record = self._channel.targets[topic].prepare(key, value, headers, timestamp, partition)
+                if not (outcome := session.queue(record)):
+                    return
+            except BufferError:
+                pass
+        if outcome is None:
+            outcome = await self._submit(self._queue_or_send, topic, (key, value, headers, timestamp, partition))
         if isinstance(outcome, Receipt):
             await outcome.wait_async()
         elif outcome:

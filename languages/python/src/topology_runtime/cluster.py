@@ -5,13 +5,13 @@ import logging
 import math
 import struct
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
 import confluent_kafka
-from confluent_kafka import KafkaError, KafkaException, TopicCollection
+from confluent_kafka import ConsumerGroupState, KafkaError, KafkaException, TopicCollection
 from confluent_kafka.admin import AdminClient
 
 from . import forks
@@ -24,6 +24,7 @@ from .renewal import ClientFactory, RenewingProducer
 from .sender import Client
 from .topic import REGISTRATION_TIMEOUT, Binding
 from .tuning import IN_FLIGHT
+from .write_watch import Leaders, WriteWatch
 
 C = TypeVar("C")
 
@@ -48,9 +49,13 @@ class Cluster:
         self._failed_at = -math.inf
         self._admins: ClientFactory[AdminClient] | None = None
         self._admin: AdminClient | None = None
+        self._probe: AdminClient | None = None
+        """The client of `_request_leaders`, which a forked child must not destroy."""
         self.id: str | None = None
         self.partitions: dict[str, list[int]] = {}
         """The partitions of each topic at startup."""
+        self.partition_counts: dict[str, int] = {}
+        """Of the topics that existed at the last `request_topic_ids`."""
         self.brokers = 1
         self.round_trip = 0.0
         self.topic_ids: dict[str, bytes] = {}
@@ -66,6 +71,7 @@ class Cluster:
     def producer(self, properties: dict[str, Any]) -> Client:
         """Creates a producer. It follows renewed certificates as long as it is polled."""
         changes: dict[str, Any] = {}
+        watch = WriteWatch(self._process, properties, self._request_leaders)
 
         def create(complete: dict[str, Any]) -> confluent_kafka.Producer:
             client = confluent_kafka.Producer(complete | changes)
@@ -74,8 +80,22 @@ class Cluster:
             self._track_topics(client)
             return client
 
-        factory = self.clients(create, properties, self._note_partitions)
+        def note_statistics(statistics: dict[str, Any]) -> None:
+            self._note_partitions(statistics)
+            watch.observe(statistics)
+
+        factory = self.clients(create, properties, note_statistics)
         return RenewingProducer(factory) if factory.files else factory.create()
+
+    def _request_leaders(self, topics: Collection[str]) -> Leaders:
+        try:
+            self._probe = self._create(AdminClient, self._process.config.client())
+            found = {topic: self._probe.list_topics(topic, timeout=REQUEST_TIMEOUT).topics[topic] for topic in topics}
+        except (KafkaException, ServiceError, KeyError):
+            return {}
+        finally:
+            self._probe = None
+        return {(name, it.id): it.leader for name in found for it in found[name].partitions.values() if it.leader >= 0}
 
     def partitioners(self, client: Client, topics: Iterable[str], properties: dict[str, Any]) -> dict[str, Partitioner]:
         """One for each of these awaited topics. They follow the metadata of the `producer` as long as it is polled."""
@@ -193,14 +213,25 @@ class Cluster:
         """Updates `topic_ids`. A topic that is deleted makes the service unready."""
         admin = self._admin_client()
         futures = admin.describe_topics(TopicCollection([*topics]), request_timeout=REQUEST_TIMEOUT)
+        counts = {}
         for topic, future in futures.items():
             error = future.exception()
             if error is None:
                 self._note_id(topic, future.result().topic_id)
+                counts[topic] = len(future.result().partitions)
                 self._status.met(f"topic {topic}")
             elif isinstance(error, KafkaException) and error.args[0].code() == KafkaError.UNKNOWN_TOPIC_OR_PART:
                 self._status.waits(f"topic {topic}", _missing(topic))
+        self.partition_counts = counts
         admin.poll(0)
+
+    def request_assignments(self, group: str) -> list[list[tuple[str, int]]]:
+        """The partitions of each member of a group. There is no member unless the group is known to be stable."""
+        admin = self._admin_client()
+        future = admin.describe_consumer_groups([group], request_timeout=REQUEST_TIMEOUT)[group]
+        if future.exception() is not None or (found := future.result()).state != ConsumerGroupState.STABLE:
+            return []
+        return [[(it.topic, it.partition) for it in member.assignment.topic_partitions] for member in found.members]
 
     def _note_id(self, topic: str, uuid: Any) -> None:
         """A broker with stale metadata may report an old id again."""

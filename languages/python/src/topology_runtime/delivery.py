@@ -1,20 +1,22 @@
-"""Passes each delivery report to the caller who waits for it, or else to the log and the next flush."""
+"""Passes each delivery report to the caller who waits for it, or else to `losses`."""
 
 import asyncio
 import threading
-from collections import Counter, deque
+import weakref
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Generic, NamedTuple, TypeVar
+from typing import Generic, NamedTuple, TypeVar, cast
 
 from confluent_kafka import KafkaError
 
 from . import logs
 from .errors import SendError
+from .losses import QUEUED_BY, Caller, Losses, current_caller
 from .message import Record, offset_of
 from .process import Process
-from .sender import UNCONFIRMED, Report, failure_of
+from .sender import Report, reported_failure
 
 T = TypeVar("T")
 
@@ -95,28 +97,35 @@ class Generation:
         self.reported = 0
         self.flushed: Receipt[None] = Receipt()
         self._tracker = tracker
-        self._produced = tracker.process.metrics.produced
-        self.report_queued: Report = self._report_queued
-        """Bound once, because an object for each queued record would keep the garbage collector busy."""
-
-    def _report_queued(self, error: KafkaError | None, record: Record) -> None:
-        if error is None and not (self._tracker.is_pipelined and record.offset() is None):
-            self._produced[record.topic()] += 1
-        else:
-            self._tracker.lose(self._failure(error, record))
-        self.reported += 1
 
     def report_sent(self, receipt: Receipt[Delivery], error: KafkaError | None, record: Record) -> None:
         self._tracker.receipts.discard(receipt)
         if error is None and not (self._tracker.is_pipelined and record.offset() is None):
-            self._produced[record.topic()] += 1
+            self._tracker.process.metrics.produced[record.topic()] += 1
             receipt.settle(Delivery(record.partition() or 0, offset_of(record)))
         else:
-            receipt.settle(self._failure(error, record))
+            receipt.settle(reported_failure(self._tracker.process, error, record))
         self.reported += 1
 
-    def _failure(self, error: KafkaError | None, record: Record) -> SendError:
-        return failure_of(self._tracker.process, record.topic(), UNCONFIRMED if error is None else error)
+
+class _QueuedRecords:
+    """The records of one caller in one generation."""
+
+    __slots__ = ("_caller", "_generation", "_needs_offset", "_produced", "_tracker")
+
+    def __init__(self, tracker: "DeliveryTracker", generation: Generation, caller: Caller) -> None:
+        self._generation = generation
+        self._caller = caller
+        self._tracker = tracker
+        self._needs_offset = tracker.is_pipelined
+        self._produced = tracker.process.metrics.produced
+
+    def report(self, error: KafkaError | None, record: Record) -> None:
+        if error is None and not (self._needs_offset and record.offset() is None):
+            self._produced[record.topic()] += 1
+        else:
+            self._tracker.losses.add(self._caller, str(reported_failure(self._tracker.process, error, record)))
+        self._generation.reported += 1
 
 
 class DeliveryTracker:
@@ -128,34 +137,23 @@ class DeliveryTracker:
         self.current = Generation(self)
         self.receipts: set[Receipt[Delivery]] = set()
         self.flushing: deque[Generation] = deque()
-        self.lost = 0
-        self._first_loss = ""
-        self._unlogged: Counter[str] = Counter()
+        self.losses = Losses()
+        self.thread = threading.local()
+        """`last` has the generation, event loop, caller and report of each thread's last queued record."""
         self._lock = threading.RLock()
 
-    def lose(self, error: SendError) -> None:
-        with self._lock:
-            self._first_loss = self._first_loss if self.lost else str(error)
-            self._unlogged[str(error)] += 1
-            self.lost += 1
-
-    def raise_losses(self) -> None:
-        """Raises `SendError` for the queued records that were lost since the last call."""
-        self.log_losses()
-        with self._lock:
-            count = self.lost
-            self.lost = 0
-            if count:
-                raise SendError(_loss(count, self._first_loss))
-
-    def log_losses(self) -> None:
-        """Writes one line for each reason, because an outage fails thousands of records at once."""
-        if self._unlogged:
-            with self._lock:
-                reasons = self._unlogged
-                self._unlogged = Counter()
-            for reason, count in reasons.items():
-                logs.report(_loss(count, reason))
+    def report_for(self, generation: Generation) -> Report:
+        """The report of the current caller. An object for each record would keep the garbage collector busy."""
+        owner = current_caller()
+        with suppress(AttributeError):
+            last, _, caller, report = self.thread.last
+            if last is generation and caller() is owner:
+                return cast("Report", report)
+        caller = weakref.ref(owner)
+        QUEUED_BY.set(caller)
+        made = _QueuedRecords(self, generation, caller).report
+        self.thread.last = (generation, owner.get_loop() if asyncio.isfuture(owner) else None, caller, made)
+        return made
 
     def begin_flush(self) -> Receipt[None]:
         with self._lock:
@@ -170,6 +168,17 @@ class DeliveryTracker:
             while self.flushing and (self.flushing[0].reported >= self.flushing[0].accepted or not pending()):
                 self.flushing.popleft().flushed.settle(None)
 
+    def reopen(self, generation: Generation) -> None:
+        """Makes later flushes wait for a record that reached the client only after another caller's flush had ended."""
+        with self._lock:
+            if generation not in self.flushing:
+                self.flushing.appendleft(generation)
+
+    def unacknowledged(self) -> int:
+        """The queued records without a report."""
+        with self._lock:
+            return max(sum(it.accepted - it.reported for it in (*self.flushing, self.current)) - len(self.receipts), 0)
+
     def abort(self, reason: str) -> None:
         """Fails all callers who still wait."""
         with self._lock:
@@ -178,7 +187,3 @@ class DeliveryTracker:
             self.receipts.clear()
             while self.flushing:
                 self.flushing.popleft().flushed.settle(SendError(reason))
-
-
-def _loss(count: int, reason: str) -> str:
-    return f"{count} queued {'record was' if count == 1 else 'records were'} not written: {reason}"

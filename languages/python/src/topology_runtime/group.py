@@ -24,6 +24,7 @@ from .gaps import Gaps
 from .logs import log
 from .message import Record
 from .offsets import Offsets, log_offsets
+from .owner_watch import OwnerWatch
 from .partition import Partition
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process, backoff
 from .progress import Progress
@@ -42,6 +43,7 @@ class Member:
         self._progress = Progress(process)
         self._gaps = Gaps(process)
         self._fetch_watch = FetchWatch(process.status)
+        self._owner_watch = OwnerWatch(process, cluster, process.config.prefix + service.group)
         self._topics = [*worker.processor.routes, *worker.processor.delays]
         self._offsets = Offsets(process, cluster)
         self._backpressure = Backpressure(tuning.memory_budget())
@@ -64,6 +66,7 @@ class Member:
         if self._service.start == "latest":
             sources = [TopicPartition(topic, it) for topic in self._worker.processor.routes for it in partitions[topic]]
             self._await(lambda: self._commit_ends(sources), "commit the initial offsets")
+        self._topic_ids = self._cluster.topic_ids.copy()
         self._subscribe()
         self._process.spawn("topics", self._watch_topics)
         self._process.spawn("consumer", self._run)
@@ -84,7 +87,6 @@ class Member:
                 callback(partitions)
 
         self._process.status.waits("group", "joining the consumer group", is_expected=True)
-        self._topic_ids = self._cluster.topic_ids.copy()
         callbacks = (partial(unless_replaced, it) for it in (self._on_assign, self._on_revoke, self._on_lost))
         self._consumer.subscribe(self._topics, *callbacks)
 
@@ -122,6 +124,11 @@ class Member:
                 checked_at = time.monotonic()
                 self._check(is_drained=is_drained)
             self._store(worker.partitions.values())
+            if self._owner_watch.needs_rejoin:
+                self._owner_watch.needs_rejoin = False
+                # A new client with the same `group.instance.id` would get the same assignment, without a rebalance.
+                self._consumer.unsubscribe()
+                self._subscribe()
             if self._topic_ids != self._cluster.topic_ids:
                 self._follow_topic_ids()
             for partition in worker.partitions.values():
@@ -136,6 +143,7 @@ class Member:
         consumer, partitions, statistics = self._consumer, self._worker.partitions.values(), self._statistics
         self._gaps.pass_markers(consumer, partitions)
         self._progress.check(partitions)
+        self._fetch_watch.check_batches(partitions)
         if statistics is None:
             return
         self._statistics = None
@@ -173,6 +181,7 @@ class Member:
         self._settle(self._worker.partitions.values(), time.monotonic())
         self._worker.partitions = {}
         self._replace_consumer()
+        self._topic_ids = self._cluster.topic_ids.copy()
         self._subscribe()
 
     def _replace_consumer(self) -> None:
@@ -203,6 +212,8 @@ class Member:
     def _note_error(self, record: Record, error: KafkaError) -> None:
         if (partition := self._worker.partitions.get((record.topic(), record.partition()))) is not None:
             partition.failed_offset = record.offset()
+            if self._fetch_watch.note_error(partition, record.offset() or 0, error):
+                return
         if error.code() == KafkaError.INCONSISTENT_GROUP_PROTOCOL:
             reason = (
                 f"cannot join group `{self._process.config.prefix}{self._service.group}`: its members do not offer the "
@@ -303,6 +314,8 @@ class Member:
     def _watch_topics(self) -> None:
         while not self._process.stopping.wait(1):
             self._cluster.request_topic_ids(self._topics)
+            if not self._process.stopping.is_set():
+                self._owner_watch.check(self._worker.partitions)
 
     def _rewind(self, old: Partition) -> None:
         """Reads a partition again from its position."""

@@ -134,6 +134,9 @@ class _LocalRecord:
     def headers(self) -> HeaderList | None:
         return self._headers or None
 
+    def error(self) -> None:
+        return None
+
     def __len__(self) -> int:
         return len(self._value or b"")
 

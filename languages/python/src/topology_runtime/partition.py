@@ -14,7 +14,7 @@ from .batch import Chunk, OpenBatch
 from .logs import log
 from .message import HeaderList, Record, offset_of
 from .process import Process
-from .sender import UNCONFIRMED, Outgoing, Sender
+from .sender import Outgoing, Sender
 
 MAX_RECORDS = 2000
 """The most records that are polled, or taken for processing, at once."""
@@ -76,7 +76,7 @@ class Segment:
             self._produced[record.topic()] += 1
             self.acked += 1
         elif self._sender is not None:
-            failure = self._sender.failure(record.topic(), UNCONFIRMED if error is None else error)
+            failure = self._sender.failure(error, record)
             if not (partition := self._partition).has_unwritten_output:
                 position = f"{partition.topic}[{partition.number}]"
                 log.warning("%s; the uncommitted records of %s will be processed again", failure, position)

@@ -9,6 +9,7 @@ import os
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Literal, NoReturn
@@ -60,6 +61,10 @@ class Process:
         """The application's event loop, if the handlers run on it."""
         self.cancel_handlers: Callable[[], None] = lambda: None
         """Cancels the handlers on `loop`. Only that loop may call it."""
+        self.failed_writes: Counter[tuple[str | None, int | None]] = Counter()
+        """The records of each partition that the client has given up since its last statistics."""
+        self.log_unwritten: Callable[[], None] = lambda: None
+        """Logs the total of a producer's unwritten records, if the process ends before the producer is closed."""
         self._pid = os.getpid()
 
     @property
@@ -204,7 +209,7 @@ def _handle_signals(process: Process, received: Iterator[None]) -> None:
     for _ in received:
         if time.monotonic() - first > _SIGNAL_DEBOUNCE:
             log.warning("aborted by a second signal; in-flight records were not committed")
-            _terminate(130)
+            _terminate(process, 130)
 
 
 def _enforce_deadlines(process: Process) -> None:
@@ -223,10 +228,12 @@ def _enforce_deadlines(process: Process) -> None:
     else:
         time.sleep(max(deadline - time.monotonic(), 0))
         log.warning(_LATE)
-    _terminate(_report(process))
+    _terminate(process, _report(process))
 
 
-def _terminate(code: int) -> NoReturn:
+def _terminate(process: Process, code: int) -> NoReturn:
+    for service in (process, *EMBEDDED.copy()):
+        service.log_unwritten()
     with suppress(OSError, ValueError):
         sys.stdout.flush()
         sys.stderr.flush()

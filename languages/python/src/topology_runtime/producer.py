@@ -41,8 +41,8 @@ class BaseProducer:
     def flush(self) -> None:
         """Waits until the records queued so far are acknowledged. Raises `SendError` if any was not written."""
         if (local := self._channel.own()) is not None:
-            local.session.flush().wait()
-            local.session.tracker.raise_losses()
+            with local.session.losses.flush():
+                local.session.flush().wait()
 
     def close(self) -> None:
         """Flushes for up to 17 seconds, and disconnects. Raises `ServiceError` if a record may be lost."""

@@ -11,47 +11,29 @@ from .process import Process
 from .status import Stuck
 
 _INTERVAL = 0.25
-_ACK_TIMEOUT = 15.0
 
 
 class Progress:
     def __init__(self, process: Process) -> None:
         self._process = process
         self._checked_at = 0.0
-        self._unacknowledged: dict[Partition, tuple[object, float]] = {}
-        """For each partition that waits for an acknowledgement: its progress, and since when that is unchanged."""
 
     def check(self, partitions: Collection[Partition]) -> None:
         now, status = time.monotonic(), self._process.status
         if now - self._checked_at < _INTERVAL:
             return
         self._checked_at = now
-        stalls = {partition.stall for partition in partitions if partition.stall} | self._unwritten(partitions, now)
+        status.set_stalls("handlers", {stall: stall for partition in partitions if (stall := partition.stall)})
         stuck = [
             Stuck(partition.topic, partition.number, offset_of(segment.current), int(now - since))
             for partition in partitions
             for segment in partition.segments.copy()
             if (since := segment.since) is not None and now - since > self._process.config.stuck_after
         ]
-        for reason in stalls.difference(status.stalls):
-            log.warning("%s", reason)
         for record in stuck:
             if all(record[:3] != known[:3] for known in status.stuck):
                 log.warning("%s; to time out its handler, set the consumer's `deadline`", record)
-        status.stalls, status.stuck = sorted(stalls), stuck
-
-    def _unwritten(self, partitions: Collection[Partition], now: float) -> set[str]:
-        waiting = {}
-        for partition in partitions:
-            if partition.segments and (head := partition.segments[0]).acked != head.sent:
-                known = self._unacknowledged.get(partition)
-                waiting[partition] = known if known and known[0] == (head, head.acked) else ((head, head.acked), now)
-        self._unacknowledged = waiting
-        return {
-            f"the brokers have not acknowledged the output of {it.topic}[{it.number}] for {_ACK_TIMEOUT:.0f} s"
-            for it, (_, since) in waiting.items()
-            if now - since > _ACK_TIMEOUT
-        }
+        status.stuck = stuck
 
     def measure_lag(
         self, partitions: Collection[Partition], statistics: dict[str, Any], ends: Mapping[Partition, int]

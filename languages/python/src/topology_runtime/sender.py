@@ -17,7 +17,7 @@ Report: TypeAlias = Callable[[KafkaError | None, Record], None]
 Outgoing: TypeAlias = tuple[str, bytes | None, bytes | None, int, int | None, HeaderList | None]
 """A topic on the cluster, key, value, partition (-1 for that of the key), timestamp and headers."""
 
-UNCONFIRMED = KafkaError(KafkaError._INCONSISTENT, "the broker acknowledged only a later batch, so it may be lost")
+_UNCONFIRMED = KafkaError(KafkaError._INCONSISTENT, "the broker acknowledged only a later batch, so it may be lost")
 """A success without an offset is one that librdkafka has inferred, which `first_batch` shows to be unsound."""
 
 _BATCH_OVERHEAD = 128
@@ -98,18 +98,18 @@ class Sender:
                 self._check_shutdown(topic)
                 self.serve(0.05)
             except KafkaException as error:
-                raise self.failure(topic, error.args[0], partition) from None
+                raise failure_of(self._process, topic, error.args[0], partition) from None
 
     def send_alone(self, record: Outgoing, timestamp: int, inherited: HeaderList | None) -> None:
         """Writes a record in a batch of its own, and raises its failure. No other thread may send meanwhile."""
-        topic, errors = record[0], list[KafkaError | None]()
+        topic, reports = record[0], list[tuple[KafkaError | None, Record]]()
         while len(self._client):
             self._flush(topic)
-        self.send(record, lambda error, _: errors.append(error), timestamp, inherited)
-        while not errors:
+        self.send(record, lambda *report: reports.append(report), timestamp, inherited)
+        while not reports:
             self._flush(topic)
-        if errors[0] is not None:
-            raise self.failure(topic, errors[0], record[3])
+        if reports[0][0] is not None:
+            raise reported_failure(self._process, *reports[0], record[3])
         self._process.metrics.produced[topic] += 1
 
     def _flush(self, topic: str) -> None:
@@ -131,8 +131,8 @@ class Sender:
         if size > self._limits[topic] - _BATCH_OVERHEAD:
             raise _too_large(topic, size)
 
-    def failure(self, topic: str | None, error: KafkaError, partition: int = -1) -> SendError:
-        return failure_of(self._process, topic, error, partition)
+    def failure(self, error: KafkaError | None, record: Record) -> SendError:
+        return reported_failure(self._process, error, record)
 
     def serve(self, timeout: float = 0.0) -> None:
         """Calls the reports that have arrived. Only one thread does so at a time."""
@@ -163,6 +163,13 @@ class Sender:
 
     def __len__(self) -> int:
         return len(self._client)
+
+
+def reported_failure(process: Process, error: KafkaError | None, record: Record, partition: int = -1) -> SendError:
+    """As `failure_of`, for a delivery report. Only a record that the client itself has failed carries its error."""
+    if record.error() is not None:
+        process.failed_writes[record.topic(), record.partition()] += 1
+    return failure_of(process, record.topic(), _UNCONFIRMED if error is None else error, partition)
 
 
 def failure_of(process: Process, topic: str | None, error: KafkaError, partition: int = -1) -> SendError:

@@ -4,7 +4,8 @@ import encodings.idna  # noqa: F401 (a fork during the lazy import would leave t
 import os
 import threading
 import time
-from collections.abc import Sequence
+from asyncio import _get_running_loop, current_task
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -15,8 +16,9 @@ from .cluster import Cluster
 from .delivery import Delivery, DeliveryTracker, Receipt
 from .errors import SendError, ServiceError, describe
 from .first_batch import FirstBatchGate
+from .losses import Closing
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process
-from .sender import Client, Outgoing, Sender, failure_of
+from .sender import Client, Outgoing, Report, Sender, failure_of
 from .topic import Binding
 
 POLL_INTERVAL = 0.05
@@ -43,18 +45,21 @@ class Session:
         if tuning.IN_FLIGHT not in process.config.overrides:
             self._properties[tuning.IN_FLIGHT] = max_in_flight
         self.tracker = DeliveryTracker(process)
+        self.losses = self.tracker.losses
         self._is_distant = False
         """If so, a flush can end a first batch at any time, so that batch has only one record."""
         self._lingers = False
         """Whether `linger.ms` was raised, so that a caller who waits needs a flush."""
         self._sender: Sender | None = None
-        self._routes: dict[str, Client | FirstBatchGate] = {}
+        self._routes: dict[str, Callable[..., None]] = {}
         self._gates: list[FirstBatchGate] = []
         self._created_at = time.monotonic()
-        self._is_finished = False
+        self._finish: Closing | None = None
+        """Set once the application has begun to close the producer."""
         self._is_closing = False
         self._lock = threading.Lock()
         self._wakeup = threading.Event()
+        process.log_unwritten = self._log_unwritten
         forks.protect(self)
 
     def start(self) -> None:
@@ -74,7 +79,7 @@ class Session:
 
     def attach(self, client: Client) -> None:
         """Uses a client in memory, which reports at once and so needs no thread."""
-        self._routes = dict.fromkeys(self._limits, client)
+        self._routes = dict.fromkeys(self._limits, client.produce)
         self._sender = Sender(self.process, client, self._limits)
         self.is_open = True
         self.startup_ended.set()
@@ -83,7 +88,7 @@ class Session:
 
     def finish(self) -> None:
         """Begins to close, without waiting for the function of a service to return."""
-        self._is_finished = True
+        self._finish = self._finish or self.losses.begin_close()
         self.process.stop()
         self.is_open = False
         self.wake()
@@ -96,20 +101,34 @@ class Session:
     def queue(self, record: Outgoing, receipt: Receipt[Delivery] | None = None) -> bool:
         """Hands a record to the client. Returns whether the caller should `serve` the reports now."""
         topic, key, value, partition, timestamp, headers = record
-        if self.tracker.lost and self.process.mode == "run":
-            self.tracker.raise_losses()
-        generation = self.tracker.current
+        if self.losses.unreported and self.process.mode == "run":
+            self.losses.raise_unreported()
+        tracker = self.tracker
+        generation = tracker.current
         generation.accepted += 1
-        report = generation.report_queued if receipt is None else partial(generation.report_sent, receipt)
+        if receipt is not None:
+            report: Report = partial(generation.report_sent, receipt)
+        else:
+            # Recognizing the caller of the thread's last record costs a fraction of finding the current one.
+            try:
+                last, loop, caller, report = tracker.thread.last
+            except AttributeError:
+                last = None
+            if last is not generation or (
+                _get_running_loop() if loop is None else (current_task(loop) or loop) is not caller()
+            ):
+                report = tracker.report_for(generation)
         try:
             if not self.is_open:
                 raise self.refusal()
-            self._routes[topic].produce(topic, value, key, partition, report, None, timestamp or 0, headers)
+            self._routes[topic](topic, value, key, partition, report, None, timestamp or 0, headers)
         except (BufferError, KafkaException, SendError, ValueError) as error:
             generation.accepted -= 1
             if isinstance(error, KafkaException):
                 raise failure_of(self.process, topic, error.args[0], partition) from None
             raise
+        if generation is not tracker.current:
+            tracker.reopen(generation)
         if self._is_closing:
             raise SendError("the producer was closed during the call, so the record may be lost")
         return not generation.accepted % _SERVE_EVERY
@@ -126,6 +145,7 @@ class Session:
         return receipt
 
     def flush(self) -> Receipt[None]:
+        """Call it, and wait for its result, inside `losses.flush`."""
         receipt = self.tracker.begin_flush()
         if self._is_closing:
             raise self.refusal()
@@ -187,13 +207,13 @@ class Session:
         with self._lock:
             if self._is_closing:
                 return
-            self._routes = dict.fromkeys(self._limits, client)
+            self._routes = dict.fromkeys(self._limits, client.produce)
             self.tracker.is_pipelined = tuning.is_pipelined(self._properties)
             if self.tracker.is_pipelined:
                 properties = self._properties | ({"linger.ms": 0} if self._is_distant else {})
                 partitioners = cluster.partitioners(client, self._limits, properties)
                 self._gates = [FirstBatchGate(client.produce, it, properties) for it in partitioners.values()]
-                self._routes = dict(zip(partitioners, self._gates, strict=True))
+                self._routes = {topic: gate.produce for topic, gate in zip(partitioners, self._gates, strict=True)}
             self.is_open = True
         self.process.started()
         self.startup_ended.set()
@@ -211,7 +231,8 @@ class Session:
     def _has_ended(self) -> bool:
         process = self.process
         is_overdue = time.monotonic() > process.stopping_since + WORK_TIMEOUT
-        return process.stopping.is_set() and (self._is_finished or process.has_returned.is_set() or is_overdue)
+        is_finished = self._finish is not None
+        return process.stopping.is_set() and (is_finished or process.has_returned.is_set() or is_overdue)
 
     def _poll(self) -> None:
         """Blocks in the client only while a caller or a record waits for a report."""
@@ -235,7 +256,7 @@ class Session:
     def _follow_reports(self) -> None:
         for gate in self._gates:
             gate.release()
-        self.tracker.log_losses()
+        self.losses.log()
         if self.tracker.flushing:
             self.tracker.end_flushes(self._pending)
 
@@ -253,17 +274,22 @@ class Session:
             self.process.fail(ServiceError(str(error)))
         except BaseException as error:
             self.process.fail(error)
+        self._log_unwritten()
         self.tracker.abort("the producer was closed before the brokers acknowledged the record, which may be lost")
         self._drop_client()
         self.process.is_closed.set()
 
     def _drain(self) -> None:
+        closing = self._finish or self.losses.begin_close()
         while (pending := self._pending()) and time.monotonic() < self.process.stopping_since + FLUSH_TIMEOUT:
             self.serve(POLL_INTERVAL)
         self.serve()
         if pending and (pending := self._pending()):
             raise SendError(f"{pending} records were not acknowledged in time and may be lost")
-        self.tracker.raise_losses()
+        self.losses.end_close(closing)
+
+    def _log_unwritten(self) -> None:
+        self.losses.log_total(min(self.tracker.unacknowledged(), self._pending()))
 
     def _drop_client(self) -> None:
         for gate in self._gates:

@@ -1,5 +1,6 @@
 """Tracks whether a service is alive and ready."""
 
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from .logs import log
@@ -28,9 +29,9 @@ class Status:
         self.name = service
         self.failure: str | None = None
         self._unmet = {"start": "starting"}
-        self.stalls: list[str] = []
-        """Why partitions make no progress. This list and `stuck` are replaced, not changed."""
+        self._stalls: dict[str, Mapping[Any, str]] = {}
         self.stuck: list[Stuck] = []
+        """This list is replaced, not changed."""
         self.last_error: str | None = None
 
     def waits(self, need: str, reason: str, *, is_expected: bool = False) -> None:
@@ -42,10 +43,17 @@ class Status:
     def met(self, need: str) -> None:
         self._unmet.pop(need, None)
 
+    def set_stalls(self, watch: str, stalls: Mapping[Any, str]) -> None:
+        """Replaces the reasons for which one watch sees no progress. Each key is logged once while it lasts."""
+        known, self._stalls[watch] = self._stalls.get(watch, {}), stalls
+        for reason in sorted(stalls[key] for key in stalls.keys() - known.keys()):
+            log.warning("%s", reason)
+
     def reasons(self) -> list[str]:
         if self.failure is not None:
             return [self.failure]
-        return [*self._unmet.copy().values(), *self.stalls, *map(str, self.stuck)]
+        stalls = sorted(reason for watch in self._stalls.copy().values() for reason in watch.values())
+        return [*self._unmet.copy().values(), *stalls, *map(str, self.stuck)]
 
     def readiness(self) -> dict[str, Any]:
         lags = [records for records, _ in self._metrics.lag.values()]

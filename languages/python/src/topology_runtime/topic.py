@@ -138,7 +138,7 @@ class Codec:
         if value is None and self._is_nullable:
             return None
         try:
-            return self._by_type.get(type(value), self._write)(value)
+            return (self._by_type.get(type(value), self._write) if self._by_type else self._write)(value)
         except RegistryError:
             raise
         except Exception as error:
