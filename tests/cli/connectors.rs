@@ -6,6 +6,7 @@ mod equality;
 mod faults;
 mod import;
 mod mirror;
+mod mysql;
 mod progress;
 mod project;
 mod rebalance;

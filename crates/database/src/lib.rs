@@ -3,7 +3,8 @@
 //! It logs in as the connector does, reads no rows and changes nothing. It knows neither manifests nor Kafka.
 //!
 //! * `source`: the settings of a connector.
-//! * `session`: the login and the queries; `read`: one session for each database.
+//! * `session`: the login and the queries; `read`: one session for each database; `tls`: connections
+//!   with OpenSSL, if the feature `tls` is on. Otherwise the driver uses rustls.
 //! * `table`: tables and columns; `catalog`: what one source sees of its database.
 //! * `finding`: what keeps a topic from being equal to its table.
 //! * `postgres`, `mysql`: the queries, the column types and the requirements of each server.
@@ -11,6 +12,8 @@
 
 mod source;
 mod session;
+#[cfg(feature = "tls")]
+mod tls;
 mod read;
 mod table;
 mod catalog;

@@ -10,7 +10,7 @@ use sqlx::{AssertSqlSafe, Column as _, ColumnIndex, ConnectOptions as _, Connect
 use crate::source::{Dialect, Source};
 
 /// The settings that select a database and a user.
-pub(crate) const LOGIN_KEYS: [&str; 10] = [
+pub(crate) const LOGIN_KEYS: [&str; 11] = [
     "database.hostname",
     "database.port",
     "database.dbname",
@@ -21,7 +21,11 @@ pub(crate) const LOGIN_KEYS: [&str; 10] = [
     "database.sslrootcert",
     "database.sslcert",
     "database.sslkey",
+    "database.sslpassword",
 ];
+
+/// The name by which PostgreSQL lists the sessions.
+pub(crate) const APPLICATION: &str = "topology";
 
 /// Why a catalog could not be read. It quotes no password.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -55,10 +59,21 @@ pub(crate) struct Row(pub(crate) BTreeMap<String, String>);
 
 impl Session {
     pub(crate) async fn open(source: &Source) -> Result<Self, Error> {
-        Ok(match source.dialect {
+        #[cfg(feature = "tls")]
+        let session = match source.dialect {
+            Dialect::PostgreSql => {
+                Self::Postgres(Box::pin(crate::tls::postgres(source, postgres_options(source)?)).await?)
+            }
+            Dialect::MySql | Dialect::MariaDb => {
+                Self::MySql(Box::pin(crate::tls::mysql(source, mysql_options(source)?)).await?)
+            }
+        };
+        #[cfg(not(feature = "tls"))]
+        let session = match source.dialect {
             Dialect::PostgreSql => Self::Postgres(postgres_options(source)?.connect().await?),
             Dialect::MySql | Dialect::MariaDb => Self::MySql(mysql_options(source)?.connect().await?),
-        })
+        };
+        Ok(session)
     }
 
     /// Runs a statement. Names from a manifest must pass through [`hex`].
@@ -143,7 +158,7 @@ fn postgres_options(source: &Source) -> Result<PgConnectOptions, Error> {
         .username(&required("database.user")?)
         .password(source.setting("database.password").unwrap_or_default())
         .ssl_mode(parsed(source, "database.sslmode", Some("prefer"))?)
-        .application_name("topology")
+        .application_name(APPLICATION)
         .extra_float_digits(None);
     if let Some(file) = source.setting("database.sslrootcert") {
         options = options.ssl_root_cert(file);

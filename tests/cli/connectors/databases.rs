@@ -3,7 +3,10 @@
 //! * [`remedies`]: each finding, and the statement that it recommends.
 //! * [`refresh`]: the schema files after `ALTER TABLE`.
 //! * [`types`]: the schemas against the records of Debezium.
+//! * [`certificates`]: TLS, against the clients of the databases.
 
+#[cfg(feature = "tls")]
+mod certificates;
 mod refresh;
 mod remedies;
 mod types;

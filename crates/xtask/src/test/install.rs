@@ -35,6 +35,7 @@ pub(super) fn environment(tier: Tier) -> Environment {
     ];
     if tier == Tier::Soak {
         paths.extend([("TOPOLOGY_TEST_KUBERNETES", "kubernetes"), ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger")]);
+        paths.push(("TOPOLOGY_TEST_MYSQL", "mysql"));
     }
     let paths = paths.into_iter().map(|(name, path)| (name, install_path(path).into()));
     paths.chain([("PYTHONDONTWRITEBYTECODE", OsString::new())]).collect()
@@ -60,7 +61,11 @@ pub(crate) fn run(tier: Tier) -> Result<(), String> {
         let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
         steps.into_iter().try_for_each(|step| step.join().expect("an install step does not panic"))
     })?;
-    if tier == Tier::Soak { kubernetes().and_then(|()| jaeger()).and_then(|()| redis()) } else { Ok(()) }
+    if tier == Tier::Soak {
+        kubernetes().and_then(|()| jaeger()).and_then(|()| redis()).and_then(|()| mysql())
+    } else {
+        Ok(())
+    }
 }
 
 fn install_path(name: &str) -> PathBuf {
@@ -158,6 +163,14 @@ fn redis() -> Result<(), String> {
     }
     conda("tools/redis", &["redis-server"])?;
     link("redis-server", "../redis/bin/redis-server")
+}
+
+/// Installs MySQL 8, which Debian lacks. It stays off `PATH`, where MariaDB has programs of the same names.
+fn mysql() -> Result<(), String> {
+    if install_path("mysql/bin/mysqld").exists() {
+        return Ok(());
+    }
+    conda("mysql", &["mysql-server=8.4", "mysql-client=8.4"])
 }
 
 fn jaeger() -> Result<(), String> {
