@@ -26,7 +26,8 @@ pub(crate) enum NameKind {
 /// The last words of the names of secrets. `*` stands for the rest of a word, which also covers misspellings.
 const SECRET_WORDS: &str = "*password *passwd *passphrase *pwd passw* pasw* passo* passph* pass dbpass keypass storepass passcode pw \
     psk *secret secr* *token jwt bearer cookie authorization *credential *credentials creds keyfile license sas \
-    *apikey *accesskey *accountkey *privatekey *secretkey";
+    *apikey *accesskey *accountkey *appkey *authkey *clientkey *masterkey *privatekey *saskey *secretkey *sharedkey \
+    *subscriptionkey";
 /// The last words that only give the form of what precedes them, as in `private.key.base64`.
 const FORM_WORDS: &str = "b base content contents data encoded hex json pem plain raw string text value";
 /// The words after which `key` is not a credential.
@@ -35,8 +36,8 @@ const DATA_WORDS: &str = "aggregate attribute business by cache column composite
     output partition path payload primary property public range record redis routing row schema shard sort stream surrogate \
     table tag time timestamp topic unique upsert value";
 /// The words after which `key` and `token` are credentials, whatever the value.
-const CREDENTIAL_WORDS: &str = "access account api auth bearer decryption encryption function hmac license master oauth private \
-    refresh sas secret security shared signing";
+const CREDENTIAL_WORDS: &str = "access account admin api app application auth bearer client decryption encryption function \
+    hmac license master oauth private refresh sas secret security shared signing subscription";
 /// The last words whose value can also be a mode, a name or a file.
 const AMBIGUOUS_WORDS: &str = "authorization bearer config cookie jwt keyfile license sas";
 
@@ -71,6 +72,12 @@ pub(crate) fn is_vague(name: &str) -> bool {
     matches!(words.next(), Some("key" | "token"))
         && words.next().is_some_and(|qualifier| !is_listed(CREDENTIAL_WORDS, qualifier))
         && !is_certain(name, NameKind::Key)
+}
+
+/// Whether a name is that of any key but a public one, such as `primary.key`, which can be a column or a credential.
+pub(crate) fn may_be_private_key(name: &str) -> bool {
+    let text = separated(name);
+    last_words(&text).next().is_some_and(|last| last.ends_with("key")) && !text.contains("pub")
 }
 
 /// Whether a configuration key clearly names a secret, as `db.pass` does.

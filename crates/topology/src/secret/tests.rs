@@ -124,7 +124,8 @@ fn debug_output_has_no_secret() {
 #[test]
 fn the_last_word_of_a_key_decides() {
     let secrets = "db.pass DB_PASS db.pw db.pasword db.password2 aws.secret.key.id java.naming.security.credentials function.key \
-        azure.eventhubs.sas.key camel.kamelet.s3.accessKey sink.authToken private.key.base64 keyfile confluent.license";
+        azure.eventhubs.sas.key camel.kamelet.s3.accessKey sink.authToken private.key.base64 keyfile confluent.license \
+        azure.datalake.gen2.client.key azure.search.admin.key aad.auth.appkey cosmos.masterkey";
     let others = "key key.converter primary.key.mode token.endpoint.url s3.credentials.provider.class basic.auth.credentials.source \
         aws.access.key.id rabbitmq.routing.key tls.public.key transforms.outbox.table.field.event.key password.file secretName \
         proxy.bypass passport ssl.client.auth cassandra.keyspace transforms.key.field transforms.add.static.value";
@@ -154,7 +155,10 @@ fn the_form_of_a_value_decides_too() {
         ("ssl.client.key", "client.pem", false),
         ("use.default.credentials", "yes", false),
         ("jira.project.key", "ABC", false),
-        ("datadog.app.key", "3f9a1c0b7d2e4f68a5b1", true),
+        ("azure.storage.key", "3f9a1c0b7d2e", true),
+        ("cosmos.primary.key", "bWFkZS11cCB2YWx1ZSBmb3IgYSB0ZXN0IG9ubHk=", true),
+        ("tls.public.key", "bWFkZS11cCB2YWx1ZSBmb3IgYSB0ZXN0IG9ubHk=", false),
+        ("cosmos.primary.key", "customer_shipping_address_line_2_id", false),
         ("pipeline", r#"[{"$match": {"customer_key":"abc"}}]"#, false),
         ("http.offset.initial", "nextPageToken=0", false),
         ("sas.key", "/Ab3/cD4=", true),

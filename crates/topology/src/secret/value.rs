@@ -19,7 +19,9 @@ pub(crate) fn classify_literal(key: &str, value: &str) -> Option<Certainty> {
         _ if matches!(value, "true" | "false") => None,
         // A JAAS configuration for Kerberos or IAM has no secret, so its options decide.
         Some(Certainty::Likely) if is_ordinary(key, value) || is_query(value) || key.ends_with("jaas.config") => None,
-        None if is_login(key, value) || is_token(value) => Some(Certainty::Likely),
+        None if is_login(key, value) || is_token(value) || (is_generated(value) && name::may_be_private_key(key)) => {
+            Some(Certainty::Likely)
+        }
         certainty => certainty,
     }
 }
@@ -68,8 +70,14 @@ fn has_secret_option(key: &str, value: &str) -> bool {
 
 /// Whether a value is no secret, although its name suggests one.
 fn is_ordinary(key: &str, value: &str) -> bool {
-    let looks_random = value.len() >= 16 && value.contains(|c: char| c.is_ascii_digit());
+    let looks_random = value.len() >= 12 && value.contains(|c: char| c.is_ascii_digit());
     is_harmless(value) || (name::is_vague(key) && !looks_random)
+}
+
+/// Whether a value is at least 32 characters of hexadecimal or base64 text, as no name of a column or a field is.
+fn is_generated(value: &str) -> bool {
+    let is_encoded = value.chars().all(|c| c.is_ascii_alphanumeric() || "+/=".contains(c));
+    value.len() >= 32 && is_encoded && value.contains(|c: char| c.is_ascii_digit() || c == '=') && !is_harmless(value)
 }
 
 /// Whether a value is a switch or the path of a file.
