@@ -111,25 +111,26 @@ impl Settings {
 #[derive(Default)]
 struct IdIndex<'a> {
     by_id: BTreeMap<(&'a str, u32), (&'a SchemaVersion, SchemaIdentity)>,
-    /// Keyed by context and schema. If a schema has several ids, this holds the lowest.
+    /// The versions that only the target has, by context and schema. The archive itself may have several ids for a
+    /// schema, because Apicurio assigns one to each spelling.
     by_schema: BTreeMap<(&'a str, SchemaIdentity), &'a SchemaVersion>,
 }
 
 impl<'a> IdIndex<'a> {
-    fn of(archive: &'a Archive, fallback: &Archive) -> Self {
+    fn of(target: &'a Archive, source: &Archive) -> Self {
         let mut ids = Self::default();
-        for (_, _, version) in archive.versions() {
-            ids.add(version, SchemaIdentity::of(version, archive, fallback));
+        for (name, number, version) in target.versions() {
+            let identity = SchemaIdentity::of(version, target, source);
+            if source.version(name, number).is_none() {
+                ids.by_schema.entry((context(name), identity.clone())).or_insert(version);
+            }
+            ids.add(version, identity);
         }
         ids
     }
 
     fn add(&mut self, version: &'a SchemaVersion, identity: SchemaIdentity) {
         let context = context(&version.subject);
-        let first = self.by_schema.entry((context, identity.clone())).or_insert(version);
-        if version.id < first.id {
-            *first = version;
-        }
         self.by_id.entry((context, version.id)).or_insert((version, identity));
     }
 
@@ -153,7 +154,7 @@ impl<'a> IdIndex<'a> {
         let other = self.by_schema.get(&(context, identity.clone())).filter(|other| other.id != *id)?;
         Some(format!(
             "version {number} of subject `{subject}` has id {id}, but the same schema has id {} as version {} of subject \
-             `{}`: a schema has one id in a context",
+             `{}`: producers could get either id",
             other.id, other.version, other.subject
         ))
     }

@@ -6,7 +6,7 @@
 
 use thiserror::Error;
 
-use crate::core::names::{SchemaId, Subject, Version};
+use crate::core::names::{Subject, Version};
 
 /// An error response of the registry.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -61,8 +61,6 @@ pub(crate) enum ApiError {
          It is referred to by {2}: delete that first"
     )]
     ReferenceExists(Subject, Version, String),
-    #[error("The schema has ID {existing} in this context already and cannot get ID {requested}: ids do not change")]
-    IdDoesNotMatch { existing: SchemaId, requested: SchemaId },
     #[error("The specified subject '{subject}' is not a valid subject: {reason}")]
     InvalidSubject { subject: String, reason: &'static str },
     #[error(
@@ -123,7 +121,6 @@ impl ApiError {
             Self::InvalidMode(_) | Self::GlobalOnlyMode { .. } => 42204,
             Self::OperationNotPermitted(_) => 42205,
             Self::ReferenceExists(..) => 42206,
-            Self::IdDoesNotMatch { .. } => 42207,
             Self::InvalidSubject { .. } => 42208,
             Self::SchemaTooLarge => 42209,
             Self::InvalidRuleSet(_) => 42210,

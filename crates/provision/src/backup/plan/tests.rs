@@ -117,16 +117,14 @@ fn a_schema_with_another_id_is_a_conflict() {
     assert_eq!(
         source.missing_in(&archive(&[written])).conflicts,
         [
-            "version 1 of subject `a` has id 7, but the same schema has id 5 as version 1 of subject `z`: a schema has one \
-              id in a context"
+            "version 1 of subject `a` has id 7, but the same schema has id 5 as version 1 of subject `z`: producers \
+             could get either id"
         ]
     );
     let twice = archive(&[text(version("a", 1, 7, &[])), text(version("b", 1, 8, &[]))]);
-    let conflicts = twice.missing_in(&Archive::default()).conflicts;
-    assert!(
-        conflicts[0].starts_with("version 1 of subject `b` has id 8, but the same schema has id 7"),
-        "{conflicts:?}"
-    );
+    for target in [Archive::default(), archive(&[text(version("a", 1, 7, &[]))])] {
+        assert_eq!(twice.missing_in(&target).conflicts, [""; 0]);
+    }
     let one_id =
         archive(&[version("a", 1, 7, &[]), SchemaVersion { schema: "x".to_owned(), ..version("b", 1, 7, &[]) }]);
     assert_eq!(

@@ -130,11 +130,6 @@ impl<'a> PendingRegistration<'a> {
         let next = self.state.next_version(&self.subject).ok_or_else(|| exhausted("versions of this subject"))?;
         let candidate = self.candidate()?;
         let known = self.state.id_of(&self.context, &candidate.content);
-        if let (Some(existing), Some(requested)) = (known, self.request().id)
-            && existing != requested
-        {
-            return Err(ApiError::IdDoesNotMatch { existing, requested });
-        }
         if let Some(entry) = self.engine.find(self.state, &self.subject, &candidate, Visibility::Live)
             && self.matches_request(entry)
         {
@@ -144,6 +139,7 @@ impl<'a> PendingRegistration<'a> {
             self.check_compatibility(&candidate)?;
         }
         let version = self.version(next)?;
+        // An import may give a schema a second id, because other registries tell more schemas apart than this one.
         let id = self.request().id.or(known).or_else(|| self.state.next_id(&self.context));
         let id = id.ok_or_else(|| exhausted("schema ids"))?;
         self.ensure_id_available(id, &candidate)?;

@@ -47,8 +47,17 @@ fn an_import_with_a_conflicting_id_is_rejected() {
     let error = registry.register("a", import("\"string\"", 40, 8)).unwrap_err();
     assert_eq!(error.code(), 42205);
     assert!(error.to_string().starts_with("Overwrite new schema with id 40 is not permitted"), "{error}");
-    assert_eq!(code(registry.register("a", import("\"int\"", 41, 8))), 42207);
     assert_eq!(registry.versions("a", Visibility::Live), [7]);
+}
+
+#[test]
+fn an_import_may_give_a_schema_a_second_id() {
+    let mut registry = importing("a");
+    registry.register("a", import("\"int\"", 40, 7)).unwrap();
+    assert_eq!(registry.version_and_id("a", import("\"int\"", 41, 8)), (8, 41));
+    for registry in [registry.replayed(), registry.compacted(), registry] {
+        assert_eq!(registry.versions("a", Visibility::Live), [7, 8]);
+    }
 }
 
 #[test]
