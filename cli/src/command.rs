@@ -105,7 +105,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Export { command } => export::run(&command, &scope),
         Command::Cluster(args) => cluster::run(args.command, &scope),
         Command::Schema(args) => schema::run(args.command, &scope),
-        Command::Registry(args) => registry::run(terminal, args.command),
+        Command::Registry(args) => registry::run(args.command, &scope),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "topology", &mut script);

@@ -19,6 +19,7 @@ mod fuzz;
 mod http;
 mod kubernetes_job;
 mod limits;
+mod other_registries;
 mod ownership;
 mod peer_tls;
 mod permissions;

@@ -1,18 +1,12 @@
-//! Runs Apicurio Registry, an independent implementation, in memory as an oracle for compatibility checks.
-//!
-//! Its archive comes from Maven Central. Version 3.0.9 is the newest that runs on Java 17.
+//! Uses Apicurio Registry, an independent implementation, as an oracle for compatibility checks.
 
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use topology_tests::binary::target;
-use topology_tests::{poll, ports};
+use topology_tests::apicurio::ApicurioServer;
 
-const VERSION: &str = "3.0.9";
 /// How many requests are in flight at once.
 const WORKERS: usize = 4;
 
@@ -36,8 +30,7 @@ pub(crate) enum Verdict {
 
 /// A running registry, which is killed on drop.
 pub(crate) struct Apicurio {
-    process: Child,
-    base: String,
+    server: ApicurioServer,
     agent: ureq::Agent,
     artifacts: AtomicUsize,
 }
@@ -57,34 +50,15 @@ impl Apicurio {
     }
 
     fn start() -> Self {
-        let [port] = ports::free();
-        let install_dir = install_dir();
-        let process = Command::new("java")
-            .args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dquarkus.http.host=127.0.0.1"])
-            .args([format!("-Dquarkus.http.port={port}"), "-Dquarkus.log.level=ERROR".to_owned(), "-jar".to_owned()])
-            .arg(install_dir.join(format!("apicurio-registry-app-{VERSION}-runner.jar")))
-            .current_dir(&install_dir)
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("Java 17 or later is needed to run Apicurio Registry");
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .timeout_global(Some(Duration::from_mins(1)))
             .max_idle_connections_per_host(WORKERS);
-        let base = format!("http://127.0.0.1:{port}/apis/registry/v3");
-        let this = Self { process, base, agent: config.build().into(), artifacts: AtomicUsize::new(0) };
-        let version =
-            poll::until("Apicurio Registry answers", 120, || this.version().map_err(|error| error.to_string()));
-        assert_eq!(version, VERSION);
+        let this =
+            Self { server: ApicurioServer::start(), agent: config.build().into(), artifacts: AtomicUsize::new(0) };
         let (status, response) = this.post("/admin/rules", &json!({"ruleType": "COMPATIBILITY", "config": "BACKWARD"}));
         assert!(status < 300, "{response}");
         this
-    }
-
-    fn version(&self) -> Result<Value, ureq::Error> {
-        let mut response = self.agent.get(format!("{}/system/info", self.base)).call()?;
-        Ok(response.body_mut().read_json::<Value>()?["version"].take())
     }
 
     /// Returns the verdict on each pair, in order.
@@ -124,16 +98,9 @@ impl Apicurio {
     }
 
     fn post(&self, path: &str, body: &Value) -> (u16, Value) {
-        let response = self.agent.post(format!("{}{path}", self.base)).send_json(body);
+        let response = self.agent.post(format!("{}/apis/registry/v3{path}", self.server.url)).send_json(body);
         let mut response = response.expect("Apicurio Registry answers");
         (response.status().as_u16(), response.body_mut().read_json().unwrap_or_default())
-    }
-}
-
-impl Drop for Apicurio {
-    fn drop(&mut self) {
-        self.process.kill().expect("the process has not been reaped");
-        self.process.wait().expect("the process was killed");
     }
 }
 
@@ -143,24 +110,4 @@ fn cause(cause: &Value) -> String {
 
 fn content_type(kind: &str) -> &'static str {
     if kind == "PROTOBUF" { "application/x-protobuf" } else { "application/json" }
-}
-
-/// The directory of the unpacked archive, which is downloaded on first use.
-fn install_dir() -> PathBuf {
-    let install_dir = PathBuf::from(target()).join(format!("apicurio-{VERSION}"));
-    let complete = install_dir.join("complete");
-    if !complete.exists() {
-        std::fs::create_dir_all(&install_dir).expect("the target directory is writable");
-        let output = Command::new("mvn")
-            .args(["-B", "-q", "-ntp", "dependency:unpack"])
-            // Maven writes marker files to the current directory.
-            .current_dir(&install_dir)
-            .arg(format!("-Dartifact=io.apicurio:apicurio-registry-app:{VERSION}:tar.gz:all"))
-            .arg(format!("-DoutputDirectory={}", install_dir.display()))
-            .output()
-            .expect("Maven is needed to fetch Apicurio Registry");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-        std::fs::write(complete, "").expect("the target directory is writable");
-    }
-    install_dir
 }

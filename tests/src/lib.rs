@@ -12,6 +12,7 @@
 //! Its peers:
 //!
 //! * [`kafka`], [`jars`]: Apache Kafka and Java libraries, to compare the product with.
+//! * [`apicurio`]: another schema registry.
 //! * [`connect`]: a Kafka Connect worker.
 //! * [`postgres`], [`mariadb`]: database servers.
 //! * [`browser`]: headless Chromium.
@@ -32,6 +33,7 @@
 #![expect(clippy::missing_panics_doc, reason = "any failure panics, as in a test")]
 
 pub mod admin;
+pub mod apicurio;
 pub mod binary;
 pub mod browser;
 mod class_archive;

@@ -77,6 +77,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     scaffold::write(folder, &files.chain(workflow).collect::<Vec<_>>(), terminal)?;
     survey::report_omitted("topics", &omitted, terminal);
     survey::report_omitted("subjects", &remarks.omitted, terminal);
+    survey::report_deleted(&survey, terminal);
     if !of_workers.is_empty() {
         terminal.info(&format!("skipped the internal topics of Kafka Connect: {}", of_workers.join(", ")));
     }

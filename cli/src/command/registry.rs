@@ -10,17 +10,18 @@ use registry::{ApiLevel, HttpSettings, Role, TlsFiles};
 use tracing_subscriber::EnvFilter;
 
 use crate::args::{HttpArgs, RegistryCommand, ServeArgs, UserArgs, UserRole};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
 use crate::terminal::Terminal;
 
-pub(crate) fn run(terminal: Terminal, command: RegistryCommand) -> Result<ExitStatus, Failure> {
+pub(crate) fn run(command: RegistryCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
         RegistryCommand::Serve(args) => serve(args),
-        RegistryCommand::User(args) => user(terminal, &args),
-        RegistryCommand::Export(args) => transfer::export(&args, terminal),
-        RegistryCommand::Import(args) => transfer::import(&args, terminal),
+        RegistryCommand::User(args) => user(scope.terminal, &args),
+        RegistryCommand::Export(args) => transfer::export(&args, scope),
+        RegistryCommand::Import(args) => transfer::import(&args, scope),
     }
 }
 

@@ -5,6 +5,7 @@
 
 mod identity;
 mod plan;
+mod subjects;
 mod transfer;
 pub(crate) mod inventory;
 

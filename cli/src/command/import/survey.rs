@@ -62,6 +62,27 @@ pub(super) fn report_omitted(kind: &str, omitted: &BTreeMap<String, Omission>, t
     }
 }
 
+/// Lists the soft-deleted subjects and versions among those that the import selects.
+pub(super) fn report_deleted(survey: &Survey, terminal: Terminal) {
+    let (mut subjects, mut versions) = (Vec::new(), Vec::new());
+    let selected =
+        survey.catalog.subjects.iter().filter(|(name, it)| !it.is_alias && !survey.omitted.contains_key(*name));
+    for (name, subject) in selected {
+        let deleted = subject.versions.iter().filter(|(_, version)| version.is_deleted);
+        let numbers: Vec<String> = deleted.map(|(number, _)| number.to_string()).collect();
+        match numbers.len() {
+            0 => {}
+            count if count == subject.versions.len() => subjects.push(name.clone()),
+            _ => versions.push(format!("{name} ({})", numbers.join(", "))),
+        }
+    }
+    for (kind, names) in [("subjects", subjects), ("versions", versions)] {
+        if !names.is_empty() {
+            terminal.info(&format!("skipped the soft-deleted {kind}: {}", names.join(", ")));
+        }
+    }
+}
+
 /// Warns about every declaration that the cluster does not confirm.
 pub(super) fn report_warnings(survey: &Survey, remarks: &Remarks, terminal: Terminal) {
     let mut unread: BTreeMap<&str, Vec<&str>> = BTreeMap::new();

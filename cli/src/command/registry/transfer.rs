@@ -10,6 +10,7 @@ use provision::registry::{Archive, Client, ImportPlan, Imported, Refusal};
 use serde_json::json;
 
 use crate::args::{ExportArgs, Format, ImportArgs, RegistryAddress};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
@@ -18,8 +19,8 @@ use crate::terminal::Terminal;
 /// Listing many schemas takes longer than the requests of `plan`.
 const CALL_TIMEOUT: Duration = Duration::from_mins(2);
 
-pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    let client = client(&args.registry)?;
+pub(super) fn export(args: &ExportArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let (client, terminal) = (client(&args.registry, scope)?, scope.terminal);
     let archive =
         client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "list its contents", refusal))?;
     // A signal must not leave a partial export.
@@ -28,9 +29,9 @@ pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus
     Ok(ExitStatus::Clean)
 }
 
-pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
+pub(super) fn import(args: &ImportArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let archive = registry_export::read(&args.folder)?;
-    let client = client(&args.registry)?;
+    let (client, terminal) = (client(&args.registry, scope)?, scope.terminal);
     let target = client.archive(":*:").map_err(|refusal| refused(&client, "list its contents", refusal))?;
     let mut plan = archive.missing_in(&target);
     if args.no_settings {
@@ -111,9 +112,11 @@ fn show(plan: &ImportPlan, client: &Client, args: &ImportArgs, terminal: Termina
     }
 }
 
-fn client(address: &RegistryAddress) -> Result<Client, Failure> {
+fn client(address: &RegistryAddress, scope: &Scope) -> Result<Client, Failure> {
     let timeouts = Timeouts { request: Duration::from_secs(10), call: CALL_TIMEOUT };
-    connect::registry_at(&address.registry_url, address.ca_file.as_deref(), timeouts)
+    // These commands need no manifest, but one may give the registry a profile.
+    let topology = scope.global.project().ok().and_then(|project| project.topology);
+    connect::registry_at(&address.registry_url, address.ca_file.as_deref(), timeouts, topology.as_ref())
 }
 
 fn refused(client: &Client, action: &str, refusal: Refusal) -> Failure {

@@ -46,7 +46,9 @@ pub(super) fn run(args: &SchemaPullArgs, scope: &Scope) -> Result<ExitStatus, Fa
         return Ok(ExitStatus::Clean);
     }
     let client = match &args.registry_url {
-        Some(url) => connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?,
+        Some(url) => {
+            connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default(), project.topology.as_ref())?
+        }
         None => connect::registry(&project, environment)?,
     };
     let listing = if declarations.needs_listing() { import::subject_names(&client)? } else { Vec::new() };

@@ -3,7 +3,8 @@
 use std::fmt::Display;
 
 use provision::Connection;
-use provision::registry::{Client, Listing, Refusal, SchemaVersion};
+use provision::internal::subject_history;
+use provision::registry::{Client, Refusal, SchemaVersion};
 use records::decode::Schemas;
 use schema::{Document, Severity, Source, Strictness};
 
@@ -24,20 +25,10 @@ impl RegistrySchemas {
     /// The schema ids of a subject. The inner error is a refusal that concerns only this subject.
     pub(crate) fn subject_ids(&self, subject: &str) -> Result<Result<Vec<u32>, String>, Failure> {
         let Some(client) = &self.client else { return Ok(Ok(Vec::new())) };
-        let is_rejection = |refusal: &Refusal| (400..500).contains(&refusal.status);
-        let versions = match client.schemas(Listing { prefix: Some(subject), deleted: true, ..Listing::default() }) {
-            // Some registries and roles allow only requests for one subject.
-            Err(refusal) if is_rejection(&refusal) => client.versions(subject, true).and_then(|numbers| {
-                numbers.into_iter().filter_map(|number| client.version(subject, number, true).transpose()).collect()
-            }),
-            listed => listed,
-        };
-        match versions {
-            Ok(versions) => {
-                Ok(Ok(versions.iter().filter(|found| found.subject == subject).map(|found| found.id).collect()))
-            }
+        match subject_history(client, subject) {
+            Ok(versions) => Ok(Ok(versions.iter().map(|found| found.id).collect())),
             Err(refusal) => {
-                let is_rejected = is_rejection(&refusal);
+                let is_rejected = (400..500).contains(&refusal.status);
                 let failure = Failure::from(client.error(&format!("list the schemas of `{subject}`"), refusal));
                 if is_rejected { Ok(Err(failure.sentence())) } else { Err(failure) }
             }

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use provision::Connection;
-use provision::connection::{RegistryEndpoint, Timeouts, Url, bootstrap_servers, registry_url};
+use provision::connection::{RegistryEndpoint, Timeouts, Url, bootstrap_servers, filled_url, registry_url};
+use provision::internal::hosted_on;
 use provision::registry::Client;
-use topology::ir::{Cluster, Environment, Registry};
+use topology::ir::{Cluster, Environment, Registry, Topology};
 
 use crate::failure::Failure;
 use crate::internal::local::{Endpoints, running, worker};
@@ -65,7 +66,15 @@ pub fn connection(
     if let Some(url) = overrides.registry_url {
         connection = connection.with_registry_at(url.clone(), lookup)?;
     }
-    Ok(with_workers(connection, project, environment))
+    Ok(with_workers(with_profile(connection, environment), project, environment))
+}
+
+/// Applies the limits of the environment's platform, unless its registry is one that `up` runs.
+fn with_profile(connection: Connection, environment: &Environment) -> Connection {
+    match &environment.profile {
+        Some(profile) if !matches!(environment.registry, Registry::Local) => hosted_on(connection, profile.value),
+        _ => connection,
+    }
 }
 
 /// Adds the Connect cluster of the environment, which may be the worker that `up` runs.
@@ -97,12 +106,24 @@ pub fn registry(project: &Project, environment: &Environment) -> Result<Client, 
     Client::of(endpoint, &connection).map_err(Failure::from)
 }
 
-/// A client for the registry at a URL, with the credentials of the process environment.
-pub fn registry_at(url: &Url, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
+/// A client for the registry at a URL, with the credentials of the process environment. If an environment of
+/// `topology` has this registry, its profile applies.
+pub fn registry_at(
+    url: &Url,
+    ca_file: Option<&Path>,
+    timeouts: Timeouts,
+    topology: Option<&Topology>,
+) -> Result<Client, Failure> {
     let flag = |name: &str| ca_file.filter(|_| name.ends_with("_SSL_CA_FILE")).map(|file| file.display().to_string());
     let connection = Connection::local(Vec::new(), None).with_timeouts(timeouts);
     let connection = connection.with_registry_at(url.clone(), |name| flag(name).or_else(|| lookup(name)))?;
-    Ok(Client::of(connection.registry.as_ref().expect("the registry was just set"), &connection)?)
+    let endpoint = connection.registry.clone().expect("the registry was just set");
+    let has_registry = |environment: &&Environment| {
+        let Registry::External { url, .. } = &environment.registry else { return false };
+        filled_url(url, lookup).is_ok_and(|url| url.address().trim_end_matches('/') == endpoint.url)
+    };
+    let environments = topology.into_iter().flat_map(|topology| &topology.environments);
+    Ok(Client::of(&endpoint, &environments.filter(has_registry).fold(connection, with_profile))?)
 }
 
 /// The connection to the cluster that `up` runs.
@@ -140,7 +161,7 @@ pub fn external(
     )?;
     Ok(Some(match (&environment.registry, &endpoints.registry_url) {
         (Registry::Local, Some(url)) => connection.with_registry(RegistryEndpoint::new(url, None)),
-        _ => connection,
+        _ => with_profile(connection, environment),
     }))
 }
 

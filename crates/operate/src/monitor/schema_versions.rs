@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use provision::Connection;
-use provision::registry::{Client, Listing};
+use provision::internal::version_by_id;
+use provision::registry::Client;
 use serde_json::{Value, json};
 use topology::ir::Side;
 
@@ -16,14 +17,14 @@ use crate::context::ClusterContext;
 pub(super) struct SchemaVersions {
     /// `None` without a registry, and also after an error, because each further request might wait for its timeout.
     client: Option<Client>,
-    /// The version of each schema id, by subject.
-    subjects: BTreeMap<String, BTreeMap<u64, u32>>,
+    /// The version of each subject and schema id, if the subject has the id.
+    versions: BTreeMap<(String, u32), Option<u32>>,
 }
 
 impl SchemaVersions {
     pub(super) fn new(connection: &Connection) -> Self {
         let client = connection.registry.as_ref().and_then(|endpoint| Client::of(endpoint, connection).ok());
-        Self { client, subjects: BTreeMap::new() }
+        Self { client, versions: BTreeMap::new() }
     }
 
     /// The `subject` and `version` of a schema, if one of the topic's subjects has it.
@@ -33,20 +34,15 @@ impl SchemaVersions {
             schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
         });
         declared.chain([format!("{topic}-{}", side.as_str())]).find_map(|subject| {
-            let version = *self.versions(&subject).get(&id)?;
+            let version = self.version(&subject, id.try_into().ok()?)?;
             Some(json!({ "subject": subject, "version": version }))
         })
     }
 
-    fn versions(&mut self, subject: &str) -> &BTreeMap<u64, u32> {
-        self.subjects.entry(subject.to_owned()).or_insert_with(|| {
-            let listing = Listing { prefix: Some(subject), ..Listing::default() };
-            let Some(Ok(versions)) = self.client.as_ref().map(|client| client.schemas(listing)) else {
-                self.client = None;
-                return BTreeMap::new();
-            };
-            let own = versions.into_iter().filter(|version| version.subject == subject);
-            own.map(|version| (version.id.into(), version.version)).collect()
+    fn version(&mut self, subject: &str, id: u32) -> Option<u32> {
+        *self.versions.entry((subject.to_owned(), id)).or_insert_with(|| {
+            let found = version_by_id(self.client.as_ref()?, subject, id);
+            found.inspect_err(|_| self.client = None).ok()?
         })
     }
 }

@@ -24,7 +24,7 @@ const DIFF_TIMEOUT: Duration = Duration::from_secs(1);
 /// Every subject with its latest version, sorted by name.
 pub fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
     let client = client(connection)?;
-    let latest = client.schemas(Listing { latest_only: true, ..Listing::default() });
+    let latest = provision::internal::latest_versions(&client);
     let latest = latest.map_err(|refusal| Failure::from(client.error("list its schemas", refusal)))?;
     let subject = |found: SchemaVersion| Subject {
         format: found
@@ -36,7 +36,6 @@ pub fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
         level: None,
     };
     let mut subjects: Vec<Subject> = latest.into_iter().map(subject).collect();
-    subjects.sort_by(|one, other| one.name.cmp(&other.name));
     let start = Instant::now();
     for subject in subjects.iter_mut().take_while(|_| start.elapsed() < LEVELS_TIMEOUT) {
         let level = client.effective_config(&subject.name).ok().and_then(|config| config.compatibility);

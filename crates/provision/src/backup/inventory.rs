@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::transfer::try_concurrently;
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::client::registry::Client;
-use crate::client::registry::wire::{Config, Refusal, SchemaVersion, Scope};
+use crate::client::registry::wire::{Config, Refusal, SchemaVersion};
 use crate::model::error::Error;
 use crate::resource::ownership::ClaimLog;
 
@@ -14,22 +13,10 @@ use crate::resource::ownership::ClaimLog;
 pub type SubjectInventory = BTreeMap<String, (Config, Vec<SchemaVersion>)>;
 
 /// Reads the subjects in the context of the client's URL, or else in all contexts. Unlike an archive, it has no modes,
-/// which halves the requests.
+/// which saves a request for each subject.
 pub fn subjects(client: &Client) -> Result<SubjectInventory, Refusal> {
     let has_contexts = !client.several_contexts()?.is_empty();
-    let mut subjects = SubjectInventory::new();
-    for mut version in client.every_version(if has_contexts { ":*:" } else { "" })? {
-        for alias in std::mem::take(&mut version.aliases) {
-            subjects.entry(alias).or_default();
-        }
-        subjects.entry(version.subject.clone()).or_default().1.push(version);
-    }
-    let names: Vec<String> = subjects.keys().cloned().collect();
-    let configs = try_concurrently(&names, |name| client.config(Scope::Subject(name)))?;
-    for (subject, (_, config)) in subjects.values_mut().zip(configs) {
-        subject.0 = config.unwrap_or_default();
-    }
-    Ok(subjects)
+    client.every_subject(if has_contexts { ":*:" } else { "" })
 }
 
 /// The names of the consumer groups and the manifests that this principal can see.

@@ -1,34 +1,33 @@
 //! Exports an archive from a registry, and imports its missing parts into another.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 
 use serde_json::{Map, Value};
 use topology::ir::Mode;
 
-use super::{Archive, ImportPlan, Imported, Settings, Watch};
+use super::{Archive, ArchivedSubject, ImportPlan, Imported, Settings, Watch};
 use crate::client::registry::Client;
-use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaVersion, Scope};
+use crate::client::registry::concurrency::try_concurrently;
+use crate::client::registry::wire::{Config, NewSchema, Refusal, SchemaVersion, Scope};
 use crate::model::error::Reason;
-
-const CONCURRENCY: usize = 16;
 
 impl Client {
     /// Exports all subjects that start with `prefix`, which may name a context; `:*:` selects all contexts. Aliases of
-    /// these subjects are included if the registry reports them.
+    /// these subjects are included if the registry reports them. The archive has every version, or this fails.
     pub fn archive(&self, prefix: &str) -> Result<Archive, Refusal> {
         let mut archive = Archive { global: self.settings(Scope::Global)?, ..Archive::default() };
-        for mut version in self.every_version(prefix)? {
-            // Most aliases have no versions of their own, so no subject listing includes them.
-            for alias in std::mem::take(&mut version.aliases) {
-                archive.subjects.entry(alias).or_default();
-            }
-            let subject = archive.subjects.entry(version.subject.clone()).or_default();
-            subject.versions.insert(version.version, version);
-        }
         let contexts = self.contexts()?;
+        // A registry without contexts would take the wildcard for the start of a name.
+        let prefix = prefix
+            .strip_prefix(":*:")
+            .filter(|_| contexts.is_empty() && !self.url().contains("/contexts/"))
+            .unwrap_or(prefix);
+        for (name, (config, versions)) in self.every_subject(prefix)? {
+            let settings = Settings { config: fields(&config), mode: None };
+            let versions = versions.into_iter().map(|version| (version.version, version)).collect();
+            archive.subjects.insert(name, ArchivedSubject { settings, versions });
+        }
         // The settings above all contexts are stored as a pseudo-context, which no listing includes.
         let above = (!contexts.is_empty()).then(|| ".__GLOBAL".to_owned());
         for context in contexts.into_iter().filter(|context| context != ".").chain(above) {
@@ -39,42 +38,24 @@ impl Client {
             }
         }
         let names: Vec<String> = archive.subjects.keys().cloned().collect();
-        for (name, settings) in try_concurrently(&names, |name| self.settings(Scope::Subject(name)))? {
-            if let Some(subject) = archive.subjects.get_mut(name) {
-                subject.settings = settings;
-            }
+        let modes = try_concurrently(&names, |name| self.mode_if_supported(Scope::Subject(name)))?;
+        for (subject, (_, mode)) in archive.subjects.values_mut().zip(modes) {
+            subject.settings.mode = mode;
         }
         Ok(archive)
     }
 
     fn settings(&self, scope: Scope<'_>) -> Result<Settings, Refusal> {
         let config = self.config(scope)?.map(|config| fields(&config)).unwrap_or_default();
-        let mode = match self.mode(scope) {
-            // Karapace supports only the global mode.
-            Err(refusal) if refusal.is_unknown_request() => None,
-            response => response?,
-        };
-        Ok(Settings { config, mode })
+        Ok(Settings { config, mode: self.mode_if_supported(scope)? })
     }
 
-    /// Fetches every version, in one listing if the registry supports that.
-    pub(super) fn every_version(&self, prefix: &str) -> Result<Vec<SchemaVersion>, Refusal> {
-        let listing = Listing { prefix: Some(prefix), deleted: true, aliases: true, latest_only: false };
-        match self.schemas(listing) {
-            Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => {}
-            response => return response,
+    fn mode_if_supported(&self, scope: Scope<'_>) -> Result<Option<String>, Refusal> {
+        match self.mode(scope) {
+            // Karapace supports only the global mode.
+            Err(refusal) if refusal.is_unknown_request() => Ok(None),
+            response => response,
         }
-        let subjects = self.subjects(listing)?;
-        let versions = try_concurrently(&subjects, |subject| {
-            let live: BTreeSet<u32> = self.versions(subject, false)?.into_iter().collect();
-            let mut found = Vec::new();
-            for number in self.versions(subject, true)? {
-                let version = self.version(subject, number, true)?;
-                found.extend(version.map(|version| SchemaVersion { deleted: !live.contains(&number), ..version }));
-            }
-            Ok(found)
-        })?;
-        Ok(versions.into_iter().flat_map(|(_, versions)| versions).collect())
     }
 
     /// Writes the missing versions and settings. `watch` receives the number of written versions, and can stop the
@@ -200,35 +181,5 @@ fn imported(version: &SchemaVersion) -> NewSchema {
         rule_set: version.rule_set.clone(),
         version: Some(version.version),
         id: Some(version.id),
-    }
-}
-
-/// Runs a request for each input on a few threads. Returns the responses in input order, or the first error, after
-/// which no request is started. Async callers that need every response use [`Client::concurrently`].
-pub(super) fn try_concurrently<I: Sync, R: Send>(
-    inputs: &[I],
-    request: impl Fn(&I) -> Result<R, Refusal> + Sync,
-) -> Result<Vec<(&I, R)>, Refusal> {
-    let next = AtomicUsize::new(0);
-    let responses: Mutex<BTreeMap<usize, R>> = Mutex::new(BTreeMap::new());
-    let first_error = Mutex::new(None);
-    let lock = "no thread panics while it holds the lock";
-    thread::scope(|scope| {
-        for _ in 0..CONCURRENCY.min(inputs.len()) {
-            scope.spawn(|| {
-                while first_error.lock().expect(lock).is_none() {
-                    let index = next.fetch_add(1, Ordering::Relaxed);
-                    let Some(input) = inputs.get(index) else { return };
-                    match request(input) {
-                        Ok(response) => drop(responses.lock().expect(lock).insert(index, response)),
-                        Err(refusal) => drop(first_error.lock().expect(lock).get_or_insert(refusal)),
-                    }
-                }
-            });
-        }
-    });
-    match first_error.into_inner().expect(lock) {
-        Some(refusal) => Err(refusal),
-        None => Ok(inputs.iter().zip(responses.into_inner().expect(lock).into_values()).collect()),
     }
 }

@@ -7,27 +7,33 @@
 
 pub(crate) mod wire;
 pub(crate) mod transport;
-mod concurrency;
-mod ids;
+pub(crate) mod concurrency;
+pub(crate) mod listing;
+pub(crate) mod id_scan;
+pub(crate) mod ids;
 mod settings;
 #[cfg(test)]
 mod tests;
 
+use std::sync::{Arc, OnceLock};
+
+use schema::compatibility::Level;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use topology::platform::Platform;
 
 use self::concurrency::MIN_CONCURRENCY;
 use self::transport::{Retry, Transport, joined};
-use self::wire::{Against, Listing, NewSchema, Refusal, Registration, SchemaVersion, Verdict};
+use self::wire::{Against, NewSchema, Refusal, Registration, SchemaVersion, Verdict};
 use super::connection::{Connection, RegistryEndpoint, Timeouts};
-use crate::model::error::{Error, Reason};
-
-const PAGE_SIZE: usize = 1000;
+use crate::model::error::Error;
 
 /// A registry client. Cheap to clone; clones share their connections.
 #[derive(Clone, Debug)]
 pub struct Client {
     pub(crate) transport: Transport,
+    /// The global compatibility level if the registry is Apicurio, once that has mattered.
+    apicurio_level: Arc<OnceLock<Option<Level>>>,
 }
 
 impl Client {
@@ -39,7 +45,7 @@ impl Client {
     /// If the certificates cannot be read.
     pub fn new(endpoint: &RegistryEndpoint, timeouts: Timeouts, ca_file: Option<&str>) -> Result<Self, Error> {
         Transport::new(endpoint, timeouts, auth::Credentials::default().or_ca_file(ca_file))
-            .map(|transport| Self { transport })
+            .map(|transport| Self { transport, apicurio_level: Arc::default() })
     }
 
     /// A client for the registry of a connection.
@@ -48,8 +54,9 @@ impl Client {
     ///
     /// If the certificates cannot be read.
     pub fn of(endpoint: &RegistryEndpoint, connection: &Connection) -> Result<Self, Error> {
-        Transport::new(endpoint, connection.timeouts, connection.registry_credentials(endpoint))
-            .map(|transport| Self { transport })
+        let mut transport = Transport::new(endpoint, connection.timeouts, connection.registry_credentials(endpoint))?;
+        transport.is_paced |= connection.extension::<Platform>() == Some(&Platform::ConfluentCloud);
+        Ok(Self { transport, apicurio_level: Arc::default() })
     }
 
     /// The base URL.
@@ -59,9 +66,9 @@ impl Client {
 
     /// Lists the contexts, such as `.` and `.staging`; empty if the registry does not support contexts.
     pub fn contexts(&self) -> Result<Vec<String>, Refusal> {
-        let contexts: Vec<String> = match self.get("/contexts") {
+        let contexts: Vec<String> = match self.pages("/contexts", &[], |_| false) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
-            response => response?,
+            response => response?.entries,
         };
         // Apicurio returns contexts with the colons of a subject prefix.
         Ok(contexts.iter().map(|context| context.trim_matches(':').to_owned()).collect())
@@ -73,34 +80,12 @@ impl Client {
         Ok(if contexts.iter().all(|context| context == ".") { Vec::new() } else { contexts })
     }
 
-    /// The names of subjects, sorted.
-    pub fn subjects(&self, listing: Listing<'_>) -> Result<Vec<String>, Refusal> {
-        let mut subjects: Vec<String> = self.pages("/subjects", &listing.query())?;
-        subjects.sort_unstable();
-        subjects.dedup();
-        Ok(subjects)
-    }
-
-    /// Lists every version of the selected subjects, with its schema.
-    pub fn schemas(&self, listing: Listing<'_>) -> Result<Vec<SchemaVersion>, Refusal> {
-        let mut query = listing.query();
-        if listing.latest_only {
-            query.push("latestOnly=true".to_owned());
-        }
-        if listing.aliases {
-            query.push("aliases=true".to_owned());
-        }
-        self.pages("/schemas", &query)
-    }
-
-    /// The versions of a subject, oldest first; empty if the subject does not exist.
-    pub fn versions(&self, subject: &str, deleted: bool) -> Result<Vec<u32>, Refusal> {
-        let query = if deleted { vec!["deleted=true".to_owned()] } else { Vec::new() };
-        let mut versions: Vec<u32> =
-            absent(self.pages(&format!("/subjects/{}/versions", encode(subject)), &query))?.unwrap_or_default();
-        versions.sort_unstable();
-        versions.dedup();
-        Ok(versions)
+    /// Strips the context of the base URL from a subject. Under `/contexts/.staging`, registries still list qualified
+    /// names such as `:.staging:orders-value`.
+    pub(crate) fn unqualified(&self, subject: String) -> String {
+        let context = self.url().rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']));
+        let bare = context.and_then(|context| subject.strip_prefix(&format!(":{context}:")).map(str::to_owned));
+        bare.unwrap_or(subject)
     }
 
     /// One version of a subject.
@@ -180,30 +165,6 @@ impl Client {
         self.transport.send("GET", path, None, Retry::Idempotent)
     }
 
-    /// Fetches a whole list page by page. Registries without pagination return everything at once.
-    fn pages<T: DeserializeOwned>(&self, path: &str, query: &[String]) -> Result<Vec<T>, Refusal> {
-        let mut list: Vec<T> = Vec::new();
-        let mut first: Option<String> = None;
-        loop {
-            let page = [format!("offset={}", list.len()), format!("limit={PAGE_SIZE}")];
-            let query: Vec<&str> = query.iter().chain(&page).map(String::as_str).collect();
-            let items: Vec<Value> = self.get(&format!("{path}?{}", query.join("&")))?;
-            // A repeated page means that the registry ignores `offset`.
-            let head = items.first().map(Value::to_string);
-            if items.is_empty() || (head.is_some() && head == first) {
-                return Ok(list);
-            }
-            first = head;
-            let is_last = items.len() != PAGE_SIZE;
-            for item in items {
-                list.push(serde_json::from_value(item).map_err(|error| unreadable(&error))?);
-            }
-            if is_last {
-                return Ok(list);
-            }
-        }
-    }
-
     /// Runs blocking requests concurrently, at most `limit` at a time, and returns the responses in request order. The
     /// iterator is consumed lazily, so that thousands of requests are not in memory at once.
     pub(crate) async fn concurrently<R: Send + 'static>(
@@ -223,7 +184,7 @@ impl Client {
         &self,
         requests: impl IntoIterator<Item = impl FnOnce(&Self) -> R + Send + 'static>,
     ) -> Vec<R> {
-        let limit = self.transport.limit.get();
+        let limit = if self.transport.is_paced { MIN_CONCURRENCY } else { self.transport.limit.get() };
         let mut client = self.clone();
         client.transport.is_burst = limit > MIN_CONCURRENCY;
         client.concurrently(limit, requests).await
@@ -240,26 +201,13 @@ impl Client {
     }
 }
 
-impl Listing<'_> {
-    fn query(&self) -> Vec<String> {
-        let mut query = Vec::new();
-        query.extend(self.prefix.map(|prefix| format!("subjectPrefix={}", encode(prefix))));
-        query.extend(self.deleted.then(|| "deleted=true".to_owned()));
-        query
-    }
+/// Makes the registry clients of a connection observe the limits of the platform that hosts the registry.
+pub fn hosted_on(connection: Connection, platform: Platform) -> Connection {
+    connection.with_extension(platform)
 }
 
 fn body(schema: &NewSchema) -> Value {
     serde_json::to_value(schema).expect("strings and numbers serialize")
-}
-
-fn unreadable(error: &serde_json::Error) -> Refusal {
-    Refusal {
-        status: 200,
-        code: 0,
-        message: String::new(),
-        reason: Reason::Other(format!("it listed an entry that is not a schema ({error})")),
-    }
 }
 
 /// Maps "not found" to `None`.

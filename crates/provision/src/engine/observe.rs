@@ -257,7 +257,7 @@ async fn observe_removed_subjects(
         return Ok(());
     };
     let client = Client::of(endpoint, connection)?;
-    match client.existing().await {
+    match client.existing(removed.clone()).await {
         Ok(subjects) => (claims.subjects, claims.registry) = (subjects, Some(client.url().to_owned())),
         Err(Error::Registry { reason: Reason::Authorization(why), .. }) => claims.subjects_withheld = Some(why),
         Err(error) => return Err(error),

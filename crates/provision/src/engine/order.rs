@@ -232,8 +232,10 @@ async fn preexisting(
     {
         existing.extend(quotas.into_iter().map(|quota| Claimed::Quota(quota.clients)));
     }
-    if let Some(registry) = registry.filter(|_| added.iter().any(|claimed| matches!(claimed, Claimed::Subject(_)))) {
-        existing.extend(registry.existing().await.unwrap_or_default().into_iter().map(Claimed::Subject));
+    let subject = |claimed: &Claimed| if let Claimed::Subject(name) = claimed { Some(name.clone()) } else { None };
+    let subjects: Vec<String> = added.iter().filter_map(subject).collect();
+    if let Some(registry) = registry.filter(|_| !subjects.is_empty()) {
+        existing.extend(registry.existing(subjects).await.unwrap_or_default().into_iter().map(Claimed::Subject));
     }
     existing.extend(connector::observe::existing(connection, &added).await);
     &added & &existing

@@ -22,7 +22,9 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResu
     let topology = project.checked(scope.terminal)?;
     let environment = scope.global.environment(topology)?;
     let client = match &args.registry_url {
-        Some(url) => connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?,
+        Some(url) => {
+            connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default(), project.topology.as_ref())?
+        }
         None => connect::registry(&project, environment)?,
     };
     let mut desired = Desired::for_environment(topology, environment);
@@ -56,7 +58,7 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
     let mut sources = Sources::default();
     let new = source::read(file, &args.text, Strictness::Strict, &mut sources)?;
     let client = if let Some(url) = &args.registry_url {
-        connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?
+        connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default(), None)?
     } else {
         let project = scope.global.project()?;
         let topology = project.checked(scope.terminal)?;

@@ -1,6 +1,7 @@
 //! Reads the subjects of a registry: all for an import, and some for `schema pull`.
 
-use provision::registry::{Client, Config, Listing, Refusal, SchemaVersion};
+use provision::internal::subject_history;
+use provision::registry::{Client, Config, Listing, SchemaVersion};
 use provision::{Connection, Error};
 use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
 use topology::ir::subject_context;
@@ -41,7 +42,7 @@ pub fn partial_catalog(client: &Client, mut pending: Vec<(String, bool)>) -> Res
         if catalog.subjects.contains_key(&name) {
             continue;
         }
-        let versions = match all_versions(client, &name) {
+        let versions = match subject_history(client, &name) {
             Err(refusal) if !is_required && refusal.status == FORBIDDEN => continue,
             found => found.map_err(|refusal| client.error(&format!("describe subject `{name}`"), refusal))?,
         };
@@ -60,17 +61,6 @@ pub fn subject_names(client: &Client) -> Result<Vec<String>, Error> {
         Err(refusal) if refusal.status == FORBIDDEN => Ok(Vec::new()),
         found => found.map_err(|refusal| client.error("list its subjects", refusal)),
     }
-}
-
-/// The versions of a subject, including soft-deleted ones, which not every registry marks as such.
-fn all_versions(client: &Client, subject: &str) -> Result<Vec<SchemaVersion>, Refusal> {
-    let live = client.versions(subject, false)?;
-    let mut found = Vec::new();
-    for number in client.versions(subject, true)? {
-        let deleted = !live.contains(&number);
-        found.extend(client.version(subject, number, deleted)?.map(|version| SchemaVersion { deleted, ..version }));
-    }
-    Ok(found)
 }
 
 /// The context that the URL of a registry selects, such as `.staging`.

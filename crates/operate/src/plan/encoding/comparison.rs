@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use provision::Observed;
+use provision::internal::SubjectNames;
 use provision::observed::ObservedSubject;
 use provision::plan::RegisterSchema;
-use provision::registry::{Client, Listing};
+use provision::registry::Client;
 use records::frame::Frame;
 use records::internal::message_name;
 use topology::Topology;
@@ -27,8 +28,8 @@ pub(super) struct EncodingComparison<'a> {
     /// The index and the change of the step that registers each subject.
     pub(super) registrations: BTreeMap<&'a str, (usize, &'a RegisterSchema)>,
     pub(super) client: Option<Client>,
-    /// The sorted names of all subjects, once they are needed.
-    pub(super) subjects: OnceLock<Vec<String>>,
+    /// The names of all subjects, once they are needed.
+    pub(super) subjects: OnceLock<SubjectNames>,
 }
 
 /// A difference between the existing records and the new ones.
@@ -252,8 +253,8 @@ impl EncodingComparison<'_> {
     fn undeclared_id(&self, topic: &Topic, side: Side) -> Option<u32> {
         let client = self.client.as_ref()?;
         let subject = format!("{}-{}", topic.name, side.as_str());
-        let subjects = self.subjects.get_or_init(|| client.subjects(Listing::default()).unwrap_or_default());
-        subjects.binary_search(&subject).ok()?;
+        let subjects = self.subjects.get_or_init(|| SubjectNames::read(client).unwrap_or_default());
+        subjects.may_have(&subject).then_some(())?;
         Some(client.latest(&subject).ok()??.id)
     }
 

@@ -1,10 +1,13 @@
-//! Decides how many reads a registry gets at a time.
+//! Decides how many requests a registry gets at a time, and in a second.
 //!
 //! The settings of subjects have no bulk listing, so a distant registry needs a burst of concurrent requests. The first
 //! sign of overload ends bursts for this client. A request that failed in a burst starts again with all of its retries.
 
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use super::wire::Refusal;
 
@@ -14,6 +17,13 @@ pub(super) const MAX_CONCURRENCY: usize = 100;
 
 /// The average time between two requests of a burst.
 const REQUEST_INTERVAL: Duration = Duration::from_micros(250);
+
+/// The time between two requests to Confluent Cloud. This is a third of the 75 reads a second that all API keys of a
+/// registry share.
+const PACED_INTERVAL: Duration = Duration::from_millis(40);
+
+/// The number of threads of [`try_concurrently`].
+const THREADS: usize = 16;
 
 /// The round-trip time and the load of one server.
 #[derive(Default)]
@@ -72,5 +82,48 @@ impl Drop for RequestPermit<'_> {
     fn drop(&mut self) {
         self.0.state().permits_in_use -= 1;
         self.0.released.notify_one();
+    }
+}
+
+/// Blocks until it is the turn of a request to Confluent Cloud. All clients of this process share the rate.
+pub(super) fn pace() {
+    static NEXT_TURN: Mutex<Option<Instant>> = Mutex::new(None);
+    let now = Instant::now();
+    let turn = {
+        let mut next = NEXT_TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        let turn = next.map_or(now, |next| next.max(now));
+        *next = Some(turn + PACED_INTERVAL);
+        turn
+    };
+    thread::sleep(turn - now);
+}
+
+/// Runs a request for each input on a few threads. Returns the responses in input order, or the first error, after
+/// which no request is started. Async callers that need every response use [`super::Client::concurrently`].
+pub(crate) fn try_concurrently<I: Sync, R: Send>(
+    inputs: &[I],
+    request: impl Fn(&I) -> Result<R, Refusal> + Sync,
+) -> Result<Vec<(&I, R)>, Refusal> {
+    let next = AtomicUsize::new(0);
+    let responses: Mutex<BTreeMap<usize, R>> = Mutex::new(BTreeMap::new());
+    let first_error = Mutex::new(None);
+    let lock = "no thread panics while it holds the lock";
+    thread::scope(|scope| {
+        for _ in 0..THREADS.min(inputs.len()) {
+            scope.spawn(|| {
+                while first_error.lock().expect(lock).is_none() {
+                    let index = next.fetch_add(1, Ordering::Relaxed);
+                    let Some(input) = inputs.get(index) else { return };
+                    match request(input) {
+                        Ok(response) => drop(responses.lock().expect(lock).insert(index, response)),
+                        Err(refusal) => drop(first_error.lock().expect(lock).get_or_insert(refusal)),
+                    }
+                }
+            });
+        }
+    });
+    match first_error.into_inner().expect(lock) {
+        Some(refusal) => Err(refusal),
+        None => Ok(inputs.iter().zip(responses.into_inner().expect(lock).into_values()).collect()),
     }
 }

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use topology::ir::subject_context;
 
 use super::wire::{Refusal, SchemaVersion};
-use super::{Client, encode};
+use super::{Client, absent, encode};
 
 /// An entry of `GET /schemas/guids/{guid}/ids`.
 #[derive(Deserialize)]
@@ -40,6 +40,24 @@ impl Client {
         let references = found.references.iter().map(|reference| reference.seen_from(&referrer)).collect();
         Ok(Some(SchemaVersion { id, references, ..found }))
     }
+
+    /// The subjects and the numbers of the versions that have an id, in the context of the subject or context `near`.
+    pub(crate) fn versions_by_id(
+        &self,
+        id: u32,
+        near: Option<&str>,
+        deleted: bool,
+    ) -> Result<Vec<SchemaVersion>, Refusal> {
+        let mut query = vec![format!("deleted={deleted}")];
+        query.extend(near.map(|near| format!("subject={}", encode(near))));
+        Ok(self.pages(&format!("/schemas/ids/{id}/versions"), &query, |_| false)?.entries)
+    }
+}
+
+/// The newest live version of a subject that has a schema id.
+pub fn version_by_id(client: &Client, subject: &str, id: u32) -> Result<Option<u32>, Refusal> {
+    let found = absent(client.versions_by_id(id, Some(subject), false))?.into_iter().flatten();
+    Ok(found.filter(|found| client.unqualified(found.subject.clone()) == subject).map(|found| found.version).max())
 }
 
 impl super::wire::SchemaReference {

@@ -1,5 +1,6 @@
 //! Reads and changes configs and modes at every scope.
 
+use schema::compatibility::Level;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -15,7 +16,36 @@ struct ModeResponse {
 impl Client {
     /// The settings of a scope itself, not those that it inherits; `None` if it has none.
     pub fn config(&self, scope: Scope<'_>) -> Result<Option<Config>, Refusal> {
-        absent(self.get(&scope.path("/config")))
+        let config: Option<Config> = absent(self.get(&scope.path("/config")))?;
+        let (Scope::Subject(subject), Some(Config { compatibility: Some(Level::None), .. })) = (scope, &config) else {
+            return Ok(config);
+        };
+        // Apicurio reports `NONE` for a subject that inherits its level.
+        let is_inherited = match self.apicurio_level()? {
+            None => false,
+            Some(Level::None) => true,
+            Some(_) => self.effective_config(subject)?.compatibility != Some(Level::None),
+        };
+        Ok(config.filter(|_| !is_inherited))
+    }
+
+    /// Whether [`Self::config`] has found that a subject with the level `NONE` looks like one without a level.
+    pub(crate) fn hides_level_none(&self) -> bool {
+        self.apicurio_level.get() == Some(&Some(Level::None))
+    }
+
+    fn apicurio_level(&self) -> Result<Option<Level>, Refusal> {
+        if let Some(known) = self.apicurio_level.get() {
+            return Ok(*known);
+        }
+        let is_apicurio = match self.get::<Vec<String>>("/contexts") {
+            // Only Apicurio writes the default context with colons.
+            Ok(contexts) => contexts == [":.:"],
+            Err(refusal) if refusal.is_absent() || refusal.is_unknown_request() || refusal.status == 403 => false,
+            Err(refusal) => return Err(refusal),
+        };
+        let global = if is_apicurio { self.config(Scope::Global)? } else { None };
+        Ok(*self.apicurio_level.get_or_init(|| global?.compatibility))
     }
 
     /// Updates the settings of a scope, by their Confluent names. `null` removes a setting, and omitted settings are
@@ -33,7 +63,7 @@ impl Client {
 
     /// The mode of a scope itself, as the registry writes it; `None` if it has none.
     pub fn mode(&self, scope: Scope<'_>) -> Result<Option<String>, Refusal> {
-        let mode: Option<ModeResponse> = absent(self.get(&scope.path("/mode")))?;
+        let mode: Option<ModeResponse> = absent(self.get(&scope.path("/mode")))?.flatten();
         Ok(mode.map(|mode| mode.mode))
     }
 
@@ -43,7 +73,7 @@ impl Client {
         match self.get(&path) {
             // Not every registry supports `defaultToGlobal`.
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => {
-                let own = self.config(Scope::Subject(subject))?;
+                let own = absent(self.get(&Scope::Subject(subject).path("/config")))?;
                 own.map_or_else(|| self.config(Scope::Global).map(Option::unwrap_or_default), Ok)
             }
             response => response,
@@ -54,9 +84,9 @@ impl Client {
     /// not report it.
     pub fn effective_mode(&self, subject: &str) -> Result<Option<String>, Refusal> {
         let path = Scope::Subject(subject).path("/mode") + "?defaultToGlobal=true";
-        match self.get::<ModeResponse>(&path) {
+        match self.get::<Option<ModeResponse>>(&path) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Ok(None),
-            response => response.map(|response| Some(response.mode)),
+            response => Ok(response?.map(|response| response.mode)),
         }
     }
 

@@ -75,14 +75,14 @@ fn responses_with_missing_or_unknown_fields_are_parsed() {
 #[test]
 fn transient_failures_are_retried() {
     let (client, requests) =
-        registry(&[(503, "{}"), (500, r#"{"error_code":50001,"message":"store"}"#), (200, "[\"a\"]")]);
+        registry(&[(503, "{}"), (500, r#"{"error_code":50001,"message":"store"}"#), (200, "[\"a\"]"), (200, "[]")]);
     assert_eq!(client.subjects(Listing::default()).unwrap(), ["a"]);
     assert_eq!(requests.iter().take(3).count(), 3);
 }
 
 #[test]
 fn rate_limited_requests_are_retried_until_they_succeed() {
-    let responses = [[(429, "{}"); 9].as_slice(), &[(200, "[\"a\"]")]].concat();
+    let responses = [[(429, "{}"); 9].as_slice(), &[(200, "[\"a\"]"), (200, "[]")]].concat();
     let (client, _requests) = registry(&responses);
     assert_eq!(client.subjects(Listing::default()).unwrap(), ["a"]);
 }
@@ -94,15 +94,12 @@ fn a_deletion_with_an_unknown_outcome_is_not_retried() {
 }
 
 #[test]
-fn lists_are_read_with_and_without_pagination() {
-    let page = |numbers: std::ops::Range<u32>| {
-        serde_json::to_string(&numbers.map(|n| format!("s{n:05}")).collect::<Vec<_>>()).unwrap()
-    };
-    let (client, requests) = registry(&[(200, &page(0..1000)), (200, &page(1000..1003))]);
-    assert_eq!(client.subjects(Listing::default()).unwrap().len(), 1003);
-    assert_eq!(requests.iter().nth(1).unwrap(), "GET /subjects?offset=1000&limit=1000");
-    let (client, _requests) = registry(&[(200, &page(0..1000)), (200, &page(0..1000))]);
-    assert_eq!(client.subjects(Listing::default()).unwrap().len(), 1000);
+fn a_list_ends_at_a_page_with_nothing_new() {
+    for last in [(200, "[]"), (200, r#"["c","a"]"#), (404, "")] {
+        let (client, requests) = registry(&[(200, r#"["a","b"]"#), (200, r#"["c"]"#), last]);
+        assert_eq!(client.subjects(Listing::default()).unwrap(), ["a", "b", "c"]);
+        assert_eq!(requests.iter().nth(2).unwrap(), "GET /subjects?offset=3&limit=100000");
+    }
 }
 
 #[test]
@@ -155,7 +152,7 @@ fn a_token_takes_precedence_over_a_password() {
     let endpoint = RegistryEndpoint::new(client.url(), Some(("u".into(), "p".into()))).with_token("secret");
     let client = Client::new(&endpoint, Timeouts::default(), None).unwrap();
     assert_eq!(client.versions("s", true).unwrap(), Vec::<u32>::new());
-    assert_eq!(requests.recv().unwrap(), "GET /subjects/s/versions?deleted=true&offset=0&limit=1000 [Bearer secret]");
+    assert_eq!(requests.recv().unwrap(), "GET /subjects/s/versions?deleted=true&offset=0&limit=100000 [Bearer secret]");
 }
 
 /// A plan that writes one version of `a`.
@@ -208,26 +205,4 @@ fn modes_are_restored_verbatim_and_written_last() {
             r#"PUT /mode?force=true {"mode":"FORWARD"}"#,
         ]
     );
-}
-
-#[test]
-fn an_archive_has_the_aliases_of_its_subjects() {
-    let listed = r#"[{"subject":"a","version":1,"id":7,"schema":"\"int\"","aliases":["old"]}]"#;
-    let settings = r#"{"alias":"a","mode":"READWRITE"}"#;
-    let (client, requests) = registry(&[
-        (200, "{}"),
-        (200, r#"{"mode":"READWRITE"}"#),
-        (200, listed),
-        (200, "[]"),
-        // The settings of both subjects are requested concurrently, in any order.
-        (200, settings),
-        (200, settings),
-        (200, settings),
-        (200, settings),
-    ]);
-    let archive = client.archive(":*:").unwrap();
-    assert!(requests.iter().nth(2).unwrap().contains("aliases=true"));
-    assert_eq!(archive.subjects.keys().collect::<Vec<_>>(), ["a", "old"]);
-    assert!(archive.subjects["old"].versions.is_empty());
-    assert!(archive.subjects["a"].versions[&1].aliases.is_empty(), "aliases are not part of a version");
 }

@@ -12,9 +12,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::task::{JoinError, JoinSet};
 use ureq::Agent;
-use ureq::http::Response;
+use ureq::http::{Response, Uri};
 
-use super::concurrency::{ConcurrencyLimit, MAX_CONCURRENCY};
+use super::concurrency::{ConcurrencyLimit, MAX_CONCURRENCY, pace};
 use super::wire::Refusal;
 use crate::client::connection::{RegistryEndpoint, Timeouts};
 use crate::model::error::{Error, Reason};
@@ -45,6 +45,8 @@ pub(crate) struct Transport {
     pub(super) limit: Arc<ConcurrencyLimit>,
     /// Whether this clone sends more concurrent reads than every server is expected to accept.
     pub(super) is_burst: bool,
+    /// Whether the server has a quota that other clients share.
+    pub(super) is_paced: bool,
 }
 
 impl std::fmt::Debug for Transport {
@@ -108,6 +110,7 @@ impl Transport {
             content_type,
             limit: Arc::default(),
             is_burst: false,
+            is_paced: is_confluent_cloud(&endpoint.url),
         })
     }
 
@@ -139,7 +142,8 @@ impl Transport {
         retry: Retry,
     ) -> Result<T, Refusal> {
         let text = self.text(method, path, body, retry)?;
-        serde_json::from_str(&text).map_err(|error| Refusal {
+        // Apicurio responds without a body where it supports no modes.
+        serde_json::from_str(if text.is_empty() { "null" } else { &text }).map_err(|error| Refusal {
             status: 200,
             code: 0,
             message: String::new(),
@@ -171,7 +175,7 @@ impl Transport {
             let Err(refusal) = &response else { return response };
             let is_last = attempt == MAX_ATTEMPTS && requested_delay.is_none();
             let delay = requested_delay.unwrap_or(RETRY_BACKOFF * 2_u32.pow(attempt - 1));
-            if is_last || !is_retriable(refusal, retry) || Instant::now() + delay > deadline {
+            if is_last || !is_retriable(refusal, retry) || delay > deadline.saturating_duration_since(Instant::now()) {
                 return response;
             }
             thread::sleep(delay);
@@ -201,6 +205,9 @@ impl Transport {
             Ok(request) => request,
             Err(error) => return (Err(unsendable(&error.to_string())), None),
         };
+        if self.is_paced {
+            pace();
+        }
         let sent_at = Instant::now();
         match agent.run(request) {
             Ok(response) => {
@@ -221,6 +228,10 @@ impl Transport {
     }
 }
 
+fn is_confluent_cloud(url: &str) -> bool {
+    url.parse::<Uri>().is_ok_and(|url| url.host().is_some_and(|host| host.ends_with(".confluent.cloud")))
+}
+
 /// The result of a blocking task. Propagates the task's panic.
 pub(crate) fn joined<R>(done: Result<R, JoinError>) -> R {
     done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
@@ -231,7 +242,7 @@ fn retry_after(response: &Response<ureq::Body>) -> Option<Duration> {
     let seconds = response.headers().get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
     let is_busy = matches!(response.status().as_u16(), 429 | 503);
     let default = (response.status().as_u16() == 429).then_some(DEFAULT_RETRY_AFTER);
-    seconds.map(Duration::from_secs).filter(|_| is_busy).or(default)
+    seconds.map(|seconds| Duration::from_secs(seconds).max(RETRY_BACKOFF)).filter(|_| is_busy).or(default)
 }
 
 fn is_retriable(refusal: &Refusal, retry: Retry) -> bool {
@@ -272,6 +283,7 @@ fn refusal(status: u16, text: &str) -> Refusal {
     let reason = match status {
         401 => Reason::Authentication(detail),
         403 => Reason::Authorization(detail),
+        429 => Reason::Other(format!("{detail}; it limits the rate of requests, so try again when it is less busy")),
         503 => Reason::NotReady(detail),
         _ => Reason::Other(detail),
     };
@@ -331,7 +343,13 @@ fn basic(username: &str, password: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Reason, transport_error};
+    use super::{Reason, is_confluent_cloud, transport_error};
+
+    #[test]
+    fn confluent_cloud_is_recognized_by_its_host() {
+        assert!(is_confluent_cloud("https://psrc-1.us-east-2.aws.confluent.cloud:443/contexts/.sales"));
+        assert!(!is_confluent_cloud("https://example.com/psrc-1.confluent.cloud"));
+    }
 
     #[test]
     fn a_failed_lookup_is_an_unknown_host() {

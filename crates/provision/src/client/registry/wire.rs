@@ -182,6 +182,11 @@ impl Config {
 }
 
 impl Refusal {
+    /// A successful response that cannot be used.
+    pub(crate) fn other(why: String) -> Self {
+        Self { status: 200, code: 0, message: String::new(), reason: Reason::Other(why) }
+    }
+
     /// Whether the requested item was not found.
     pub fn is_absent(&self) -> bool {
         self.status == 404

@@ -127,6 +127,9 @@ async fn check_subjects(client: &Client, view: &Ownership<'_>, subjects: Vec<Str
                         baseline.catch_up(wanted, seen);
                     }
                 }
+                if client.hides_level_none() {
+                    baseline.forget_level_none();
+                }
                 check.differences = version_differences(&baseline, current);
                 check.differences.extend(setting_differences(&baseline, current));
             }

@@ -48,8 +48,10 @@ impl Client {
 
     fn subject_state(&self, name: &str, inherited: Level) -> Result<Baseline, Refusal> {
         let mut state = Baseline::inheriting(inherited);
-        state.versions.extend(self.versions(name, false)?.into_iter().map(|version| (version, None)));
-        state.versions.extend(self.latest(name)?.map(|latest| (latest.version, Some(latest.id))));
+        if let Some(latest) = self.latest(name)? {
+            state.versions.extend(self.versions_up_to(name, latest.version)?.into_iter().map(|number| (number, None)));
+            state.versions.insert(latest.version, Some(latest.id));
+        }
         let config = self.config(Scope::Subject(name))?.unwrap_or_default();
         state.set(COMPATIBILITY, config.compatibility.map(level_name));
         state.set(POLICY, config.policy.map(policy));
@@ -91,6 +93,11 @@ impl Baseline {
 
     pub(crate) fn inherit(&mut self, level: Level) {
         self.inherited = Some(level_name(level));
+    }
+
+    /// Removes the level `NONE`, for a registry that does not report it.
+    pub(crate) fn forget_level_none(&mut self) {
+        self.settings.retain(|key, value| key != COMPATIBILITY || value != Level::None.as_str());
     }
 
     /// Adds a version. It replaces a deleted version of the same schema.

@@ -9,6 +9,7 @@ mod external;
 mod deletable;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
 use std::time::Duration;
 
 use schema::compatibility::{Level, Policy};
@@ -18,7 +19,9 @@ use self::external::Copies;
 use super::model::{DesiredSubject, ObservedRegistry, ObservedSubject, Registered, Subject};
 use crate::client::poll::Polling;
 use crate::client::registry::Client;
-use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
+use crate::client::registry::concurrency::try_concurrently;
+use crate::client::registry::listing::SubjectNames;
+use crate::client::registry::wire::{Config, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
 use crate::model::error::{Error, Reason};
 use crate::model::packing::shrink_to_fit;
 use crate::resource::state::{Desired, Observed};
@@ -41,7 +44,7 @@ struct GlobalSettings {
 /// The data that is read for all subjects at once.
 struct Overview {
     defaults: GlobalSettings,
-    existing: BTreeSet<String>,
+    existing: SubjectNames,
     latest: BTreeMap<String, SchemaVersion>,
     /// Why this principal may not read it. Managed subjects cannot be compared then.
     refused: Option<String>,
@@ -142,7 +145,7 @@ impl Client {
             Ok(overview) => overview,
             Err(Refusal { reason: Reason::Authorization(why), .. }) => {
                 let defaults = GlobalSettings { level: Level::Backward, policy: Policy::default() };
-                Overview { defaults, existing: BTreeSet::new(), latest: BTreeMap::new(), refused: Some(why) }
+                Overview { defaults, existing: SubjectNames::default(), latest: BTreeMap::new(), refused: Some(why) }
             }
             Err(refusal) => return Err(self.error("list its subjects", refusal)),
         };
@@ -153,9 +156,21 @@ impl Client {
     }
 
     fn overview(&self, wanted: usize) -> Result<Overview, Refusal> {
-        let defaults = self.defaults()?;
-        let existing = self.subject_names()?;
-        Ok(Overview { defaults, latest: self.bulk(existing.len(), wanted), existing, refused: None })
+        const FEW: usize = 16;
+        // The listing takes two requests, so it does not wait for the settings, unless the registry is still starting.
+        let (defaults, existing) = thread::scope(|scope| {
+            let existing = scope.spawn(|| SubjectNames::read(self));
+            (self.defaults(), existing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+        });
+        let defaults = defaults?;
+        let existing = match existing {
+            Err(Refusal { reason: Reason::NotReady(_), .. }) => SubjectNames::read(self)?,
+            listed => listed?,
+        };
+        let count = existing.listed.len();
+        let pays_off = wanted >= FEW && count <= wanted.saturating_mul(MAX_BULK_RATIO);
+        let latest = if pays_off { self.latest_in_bulk(count) } else { BTreeMap::new() };
+        Ok(Overview { defaults, existing, latest, refused: None })
     }
 
     async fn each_subject(
@@ -174,7 +189,7 @@ impl Client {
                 let query = SubjectQuery {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
-                    exists: existing.contains(subject.as_str()) || !subject_context(subject.as_str()).0.is_empty(),
+                    exists: existing.may_have(subject.as_str()) || !subject_context(subject.as_str()).0.is_empty(),
                     latest: latest.remove(&*subject.0),
                     references: registered_references(subject, wanted, &found),
                     defaults,
@@ -241,21 +256,21 @@ impl Client {
         })
     }
 
-    /// The names of all subjects.
-    pub(crate) async fn existing(&self) -> Result<BTreeSet<String>, Error> {
-        self.blocking(Self::subject_names).await.map_err(|refusal| self.error("list its subjects", refusal))
-    }
-
-    fn subject_names(&self) -> Result<BTreeSet<String>, Refusal> {
-        Ok(self.subjects(Listing::default())?.into_iter().map(|subject| self.unqualified(subject)).collect())
-    }
-
-    /// Strips the context of the base URL from a subject. Under `/contexts/.staging`, registries still list qualified
-    /// names such as `:.staging:orders-value`.
-    fn unqualified(&self, subject: String) -> String {
-        let context = self.url().rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']));
-        let bare = context.and_then(|context| subject.strip_prefix(&format!(":{context}:")).map(str::to_owned));
-        bare.unwrap_or(subject)
+    /// The names of the live subjects. Those of `needed` are included even if the registry cuts its list.
+    pub(crate) async fn existing(&self, mut needed: Vec<String>) -> Result<BTreeSet<String>, Error> {
+        let existing = self.blocking(move |client| {
+            let mut names = SubjectNames::read(client)?;
+            needed.retain(|name| names.may_have(name) && !names.listed.contains(name));
+            let found = try_concurrently(&needed, |name| match client.latest(name) {
+                // The registry has omitted it for this principal.
+                Err(Refusal { reason: Reason::Authorization(_), .. }) => Ok(None),
+                // The versions of an alias are those of its target.
+                response => Ok(response?.filter(|latest| client.unqualified(latest.subject.clone()) == *name)),
+            })?;
+            names.listed.extend(found.into_iter().filter_map(|(name, latest)| latest.map(|_| name.clone())));
+            Ok(names.listed)
+        });
+        existing.await.map_err(|refusal| self.error("list its subjects", refusal))
     }
 
     /// Reads the global settings. This is the first request, so it waits for a starting registry to load its log.
@@ -274,30 +289,12 @@ impl Client {
         }
     }
 
-    /// The latest version of each subject, if a bulk listing pays off and the registry supports it.
-    fn bulk(&self, existing: usize, wanted: usize) -> BTreeMap<String, SchemaVersion> {
-        const FEW: usize = 16;
-        if wanted < FEW || existing > wanted.saturating_mul(MAX_BULK_RATIO) {
-            return BTreeMap::new();
-        }
-        // Missing subjects are requested one by one later, so an error can be ignored.
-        let listed = self.schemas(Listing { latest_only: true, ..Listing::default() }).unwrap_or_default();
-        let mut latest: BTreeMap<String, SchemaVersion> = BTreeMap::new();
-        for version in listed.into_iter().filter(|version| version.version > 0 && !version.schema.is_empty()) {
-            let subject = self.unqualified(version.subject.clone());
-            match latest.get(&subject) {
-                Some(known) if known.version > version.version => {}
-                _ => drop(latest.insert(subject, version)),
-            }
-        }
-        latest
-    }
-
     fn subject(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
         let (name, wanted) = (query.subject.as_str(), &query.wanted);
         let config = self.config(Scope::Subject(name))?.unwrap_or_default();
+        let hidden = wanted.compatibility.filter(|level| *level == Level::None && self.hides_level_none());
         let mut observed = ObservedSubject {
-            compatibility: config.compatibility,
+            compatibility: config.compatibility.or(hidden),
             policy: config.policy,
             group: config.group,
             normalize: config.normalize,

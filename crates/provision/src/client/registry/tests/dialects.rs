@@ -68,14 +68,13 @@ const APICURIO: Dialect = Dialect {
     unknown: (404, r#"{"error_code":404,"message":"HTTP 404 Not Found","detail":"NotFoundException","name":null}"#),
     responses: &[
         ("GET /contexts", 200, r#"[":.:"]"#),
-        (
-            "GET /schemas",
-            200,
-            r#"[
-            {"subject":"a","version":1,"id":1,"schema":"\"int\"","schemaType":"AVRO","references":[],"metadata":null,"ruleSet":null},
-            {"subject":"a","version":2,"id":2,"schema":"\"long\"","schemaType":"AVRO","references":null,"deleted":null},
-            {"subject":"b","version":1,"id":3,"schema":"{}","schemaType":"JSON","references":[],"artifactType":"JSON"}]"#,
-        ),
+        ("GET /schemas", 200, r#"[{"schema":"\"int\"","references":null}]"#),
+        ("GET /subjects/a/versions", 200, "[1,2]"),
+        ("GET /subjects/a/versions/1", 200, r#"{"subject":"a","version":1,"id":1,"schema":"\"int\"","metadata":null}"#),
+        ("GET /subjects/a/versions/2", 200, r#"{"subject":"a","version":2,"id":2,"schema":"\"long\"","deleted":null}"#),
+        ("GET /subjects/b/versions", 200, "[1]"),
+        ("GET /subjects/b/versions/1", 200, r#"{"subject":"b","version":1,"id":3,"schema":"{}","schemaType":"JSON"}"#),
+        ("GET /mode/a", 204, ""),
         ("GET /subjects", 200, r#"["b","a"]"#),
         ("POST /subjects/a/versions", 200, r#"{"id":3,"version":null}"#),
         (

@@ -30,7 +30,10 @@ impl Client {
         let listed = self.blocking(|client| {
             let prefix = (!unless_unavailable(client.several_contexts())?.is_empty()).then_some(":*:");
             let all = Listing { prefix, deleted: true, ..Listing::default() };
-            Ok::<_, Refusal>((client.subjects(all)?, unless_unavailable(client.schemas(all))?))
+            let mut versions = unless_unavailable(client.schemas(all))?;
+            // Karapace lists the deleted versions only if it is not asked for them.
+            versions.extend(unless_unavailable(client.schemas(Listing { deleted: false, ..all }))?);
+            Ok::<_, Refusal>((client.subjects(all)?, versions))
         });
         let (subjects, versions) = listed.await.map_err(|refusal| self.error("list its deleted subjects", refusal))?;
         found.soft_deleted =
@@ -61,14 +64,13 @@ impl Client {
         let mut found = BTreeSet::new();
         for version in unless_unavailable(self.versions(subject, false))? {
             let path = format!("/subjects/{}/versions/{version}/referencedby", encode(subject));
-            let ids: Vec<u32> = unless_unavailable(self.get(&path))?;
+            let ids: Vec<u32> = unless_unavailable(self.pages(&path, &[], |_| false).map(|ids| ids.entries))?;
             let contexts = if ids.is_empty() { Vec::new() } else { unless_unavailable(self.several_contexts())? };
             for id in ids {
-                let mut users = if contexts.is_empty() { self.versions_with_id(id, "")? } else { Vec::new() };
+                let mut users = if contexts.is_empty() { self.versions_with_id(id, None)? } else { Vec::new() };
                 // Each context has its own ids, and the registry does not say which one it means.
                 for context in &contexts {
-                    let candidates =
-                        self.versions_with_id(id, &format!("&subject={}", encode(&format!(":{context}:"))))?;
+                    let candidates = self.versions_with_id(id, Some(&format!(":{context}:")))?;
                     let Some(first) = candidates.first() else { continue };
                     let stored = self.version(&first.subject, first.version, true).map(Vec::from_iter);
                     let stored = unless_unavailable(stored)?;
@@ -85,10 +87,8 @@ impl Client {
 
     /// The subjects and versions of a schema. Karapace counts a reference until its schema is deleted permanently, so
     /// these are the soft-deleted ones if there are no others.
-    fn versions_with_id(&self, id: u32, query: &str) -> Result<Vec<SchemaVersion>, Refusal> {
-        let list = |deleted: bool| {
-            unless_unavailable(self.get(&format!("/schemas/ids/{id}/versions?deleted={deleted}{query}")))
-        };
+    fn versions_with_id(&self, id: u32, context: Option<&str>) -> Result<Vec<SchemaVersion>, Refusal> {
+        let list = |deleted: bool| unless_unavailable(self.versions_by_id(id, context, deleted));
         let live: Vec<SchemaVersion> = list(false)?;
         if live.is_empty() { list(true) } else { Ok(live) }
     }

@@ -85,7 +85,7 @@ impl Client {
         let (name, wanted) = (query.subject.as_str(), &query.wanted);
         let level = wanted.compatibility.unwrap_or(query.defaults.level);
         let versions = if level.is_transitive() || wanted.group.is_some() {
-            self.versions(name, false)?
+            self.versions_up_to(name, latest.version)?
         } else {
             vec![latest.version]
         };
