@@ -18,7 +18,7 @@ from .status import Status
 _INTERVAL = 10.0
 _DECOMPRESSION = re.compile(r"Decompression \(codec 0x(\w+)\)")
 """The codes of these errors differ between codecs, and have other uses too."""
-_SKIP = "to give up its records, stop the service, and move its offset past the batch with `topology offsets reset`"
+_SKIP = "to skip its records, stop the service, and move its offset past the batch with `topology offsets reset`"
 _CODECS = {"1": "gzip", "2": "snappy", "3": "lz4", "4": "zstd"}
 
 

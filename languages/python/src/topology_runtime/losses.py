@@ -1,6 +1,6 @@
 """Decides which calls fail for the queued records that were not written.
 
-A caller is a task of `asyncio`, or else a thread. Its flush fails for its own losses, whoever else has been told of
+A caller is a task of `asyncio`, or else a thread. Its flush fails for its own losses, even if another has been told of
 them. A loss whose caller is not flushing is also shared: it fails every flush in progress, or else the next one, so
 that a caller can flush for others.
 """

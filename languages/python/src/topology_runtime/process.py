@@ -62,7 +62,7 @@ class Process:
         self.cancel_handlers: Callable[[], None] = lambda: None
         """Cancels the handlers on `loop`. Only that loop may call it."""
         self.failed_writes: Counter[tuple[str | None, int | None]] = Counter()
-        """The records of each partition that the client has given up since its last statistics."""
+        """The records of each partition that the client has failed since its last statistics."""
         self.log_unwritten: Callable[[], None] = lambda: None
         """Logs the total of a producer's unwritten records, if the process ends before the producer is closed."""
         self._pid = os.getpid()
