@@ -23,8 +23,8 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 const REGISTRY_URL: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
 
 /// The runtime's own tests, except those that need the mock clients of Kafka 4 or a directory of classes.
-const UNIT_TESTS: [&str; 7] =
-    ["Connection", "Harness", "KeyVersion", "Tls", "codec/Avro", "codec/BoundClass", "codec/Json"];
+const UNIT_TESTS: [&str; 8] =
+    ["Connection", "FetchWait", "Harness", "KeyVersion", "Tls", "codec/Avro", "codec/BoundClass", "codec/Json"];
 
 /// An application with the library on its class path, and a cluster to which the manifest is applied.
 struct Application {

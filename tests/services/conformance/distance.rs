@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use topology_tests::network::{Delays, Network};
+use topology_tests::poll;
 
 use super::subject::{Language, Subject};
 use super::system::{System, numbered, throughout};
@@ -19,11 +20,7 @@ pub(super) fn distant_brokers_get_a_refused_first_batch_before_the_second(subjec
     let network = Network::new(Delays::round_trip_ms(40));
     let servers = network.kafka(&system.servers());
     // Each record is a batch of its own.
-    let mut variables = vec![("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str()), ("TOPOLOGY_KAFKA_BATCH_SIZE", "1")];
-    if subject.language == Language::Java {
-        // The manual's remedy: by default, Kafka's Java client lets the second batch overtake the first.
-        variables.push(("TOPOLOGY_KAFKA_MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION", "1"));
-    }
+    let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str()), ("TOPOLOGY_KAFKA_BATCH_SIZE", "1")];
     let jobs = numbered("job", 20);
     system.write_jobs(0, &jobs);
     refuse_first_batch(&cluster, "strict-0");
@@ -67,6 +64,15 @@ pub(super) fn distant_backlogs_are_fetched_once_and_block_no_other_partition(sub
     system.wait_committed(&service, 2, 1);
     release(1, "second");
     assert_eq!(system.results().len(), 2 * BACKLOG + 1);
+
+    if subject.language == Language::Java {
+        poll::until("the idle consumer fetches only twice a second", 60, || {
+            network.take_traffic();
+            throughout(Duration::from_secs(3), || assert_eq!(system.committed("jobs", 2).0, 1));
+            let fetches = network.take_traffic().count("Fetch");
+            if fetches <= 7 { Ok(()) } else { Err(format!("{fetches} fetches in 3 s")) }
+        });
+    }
     service.stop();
 }
 

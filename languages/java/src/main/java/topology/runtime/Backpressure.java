@@ -63,8 +63,6 @@ final class Backpressure {
         Map<String, Object> properties = new HashMap<>();
         properties.put("max.poll.records", 2000);
         properties.put("fetch.max.bytes", (int) Math.max(response, PARTITION_FETCH_BYTES));
-        // A resumed partition waits for the fetch of the idle partitions on its broker.
-        properties.put("fetch.max.wait.ms", 50);
         return properties;
     }
 
@@ -75,7 +73,7 @@ final class Backpressure {
         long limit = total < SHARED_BYTES ? PARTITION_BYTES : shareOf(task);
         return switch (task.prefetch) {
             case VALID -> !enforcesShares && (task.bytes() >= limit || total >= MAX_BYTES);
-            case DROPPED, STALE -> false;
+            case DROPPED, STALE, UNREADABLE -> false;
             case DISCARDED -> task.bytes() >= shareOf(task) / 2;
         };
     }

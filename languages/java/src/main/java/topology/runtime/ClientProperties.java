@@ -19,12 +19,20 @@ import org.apache.kafka.clients.producer.ProducerConfig;
 import org.jspecify.annotations.Nullable;
 
 final class ClientProperties {
+    static final String IN_FLIGHT = "max.in.flight.requests.per.connection";
+    static final String FETCH_WAIT = "fetch.max.wait.ms";
+
+    private static final String REQUEST_SIZE = "max.request.size";
     private static final String PREFIX = "TOPOLOGY_KAFKA_";
     private static final String SERVERS = "TOPOLOGY_BOOTSTRAP_SERVERS";
     private static final String ASSIGNOR = "partition.assignment.strategy";
     private static final List<String> CLASSIC_ONLY = List.of("session.timeout.ms", "heartbeat.interval.ms", ASSIGNOR);
     private static final int MIN_BATCH_BYTES = 16 << 10;
     private static final int MAX_BATCH_BYTES = 128 << 10;
+    /** G1 would give a larger array a region of its own. */
+    private static final int MAX_SERIAL_BATCH_BYTES = 500 << 10;
+
+    private static final int SERIAL_REQUEST_BYTES = 5 << 20;
     private static final long BUFFER_BYTES = 32 << 20;
 
     /** A property that accepts only the values of a pattern. */
@@ -82,6 +90,11 @@ final class ClientProperties {
         String name =
                 variable.substring(PREFIX.length()).toLowerCase(Locale.ROOT).replace('_', '.');
         String value = variables.take(variable, "");
+        if (name.equals("fetch.wait.max.ms")) {
+            // This is librdkafka's name, so that one variable reduces the requests of all services.
+            overrides.putIfAbsent(FETCH_WAIT, value);
+            return;
+        }
         overrides.put(name, value);
         if (Stream.of(ConsumerConfig.configNames(), ProducerConfig.configNames())
                 .noneMatch(all -> all.contains(name))) {
@@ -97,27 +110,60 @@ final class ClientProperties {
         return "consumer".equalsIgnoreCase(overrides.get("group.protocol"));
     }
 
+    boolean isOverridden(String name) {
+        return overrides.containsKey(name);
+    }
+
     Map<String, Object> admin(Map<String, Object> own) {
         return with(own, AdminClientConfig.configNames());
     }
 
     /** The properties of a producer whose topics have these {@code max.message.bytes}, and this many partitions in all. */
     Map<String, Object> producer(Collection<Integer> limits, long partitions, Map<String, Object> own) {
-        int largest = limits.stream().max(Integer::compare).orElse(Topic.DEFAULT_MAX_MESSAGE_BYTES);
+        int largest = largest(limits);
         Map<String, Object> properties = new HashMap<>();
         properties.put("enable.idempotence", "true");
         properties.put("acks", "all");
         properties.put("linger.ms", "5");
         properties.put("compression.type", "lz4");
-        // A batch takes its full size from the buffer, and each partition needs one that fills and one in flight.
-        long share = BUFFER_BYTES / 2 / Math.max(partitions, 1);
-        int batch = (int) Math.min(Math.max(share, MIN_BATCH_BYTES), MAX_BATCH_BYTES);
-        // A broker rejects a whole batch that exceeds its topic's limit.
-        properties.put("batch.size", limits.stream().reduce(batch, Math::min).toString());
-        properties.put("max.request.size", Integer.toString(largest));
+        properties.put("batch.size", Integer.toString(batchBytes(limits, partitions, MAX_BATCH_BYTES)));
+        properties.put(REQUEST_SIZE, Integer.toString(largest));
         properties.put("buffer.memory", Long.toString(Math.max(BUFFER_BYTES, 2L * largest)));
         properties.putAll(own);
         return with(properties, ProducerConfig.configNames());
+    }
+
+    /**
+     * The same for the producer of a service, which has one request in flight. A broker accepts any sequence number
+     * from a producer that it does not know, so a second batch could overtake a refused first one, which would then be
+     * refused for ever (KAFKA-14359). Larger batches and requests make up for the throughput to distant brokers.
+     */
+    Map<String, Object> serviceProducer(Collection<Integer> limits, long partitions, Map<String, Object> own) {
+        Map<String, Object> properties = new HashMap<>(own);
+        properties.put(IN_FLIGHT, "1");
+        if (overrides.getOrDefault(IN_FLIGHT, "1").equals("1")) {
+            // The size of a compressed batch is only estimated, so a large one leaves a margin below the limit.
+            int large = limits.stream().map(limit -> limit / 2).reduce(MAX_SERIAL_BATCH_BYTES, Math::min);
+            properties.put("batch.size", batchBytes(limits, partitions, Math.max(large, MAX_BATCH_BYTES)));
+            properties.put(REQUEST_SIZE, Math.max(largest(limits), SERIAL_REQUEST_BYTES));
+        }
+        return producer(limits, partitions, properties);
+    }
+
+    /** The size of the largest record that the producer of a service may send, unless the client checks that. */
+    int maxRecordBytes(Collection<Integer> limits) {
+        return isOverridden(REQUEST_SIZE) ? Integer.MAX_VALUE : largest(limits);
+    }
+
+    private static int largest(Collection<Integer> limits) {
+        return limits.stream().max(Integer::compare).orElse(Topic.DEFAULT_MAX_MESSAGE_BYTES);
+    }
+
+    private static int batchBytes(Collection<Integer> limits, long partitions, int max) {
+        // A batch takes its full size from the buffer, and each partition needs one that fills and one in flight.
+        long share = BUFFER_BYTES / 2 / Math.max(partitions, 1);
+        // A broker rejects a whole batch that exceeds its topic's limit.
+        return limits.stream().reduce((int) Math.min(Math.max(share, MIN_BATCH_BYTES), max), Math::min);
     }
 
     Map<String, Object> consumer(String group, String instance, Map<String, Object> own) {

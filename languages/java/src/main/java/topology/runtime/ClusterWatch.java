@@ -11,13 +11,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.security.auth.login.LoginException;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.DescribeClusterOptions;
+import org.apache.kafka.clients.admin.DescribeConsumerGroupsOptions;
 import org.apache.kafka.clients.admin.DescribeTopicsOptions;
 import org.apache.kafka.clients.admin.ListOffsetsOptions;
 import org.apache.kafka.clients.admin.OffsetSpec;
@@ -40,6 +44,11 @@ final class ClusterWatch implements AutoCloseable {
 
         /** The partitions of each topic, with their leaders. */
         final Map<String, List<TopicPartitionInfo>> partitions = new ConcurrentHashMap<>();
+
+        /** Whether the last request for the topics has succeeded. */
+        volatile boolean isCurrent;
+        /** Describes a consumer group. */
+        Function<String, CompletableFuture<ConsumerGroupDescription>> groups = unused -> new CompletableFuture<>();
 
         volatile String clusterId = "";
         /** The partitions whose ends are wanted. */
@@ -66,6 +75,13 @@ final class ClusterWatch implements AutoCloseable {
         stall = context.readiness.stall();
         Map<String, Object> properties = connection.clients.admin(Map.of("client.id", context.clientId()));
         admin = connect(context, () -> Admin.create(properties));
+        view.groups = this::describeGroup;
+    }
+
+    private CompletableFuture<ConsumerGroupDescription> describeGroup(String group) {
+        DescribeConsumerGroupsOptions options = new DescribeConsumerGroupsOptions().timeoutMs(TIMEOUT_MILLIS);
+        var described = admin.describeConsumerGroups(List.of(group), options).describedGroups();
+        return described.get(group).toCompletionStage().toCompletableFuture();
     }
 
     /** Creates a client, and waits while its identity provider is down or its brokers' names do not resolve. */
@@ -120,10 +136,12 @@ final class ClusterWatch implements AutoCloseable {
                     view.topicIds.put(topic, id);
                 }
             }
+            view.isCurrent = true;
             stall.close();
             refreshEnds();
             return true;
         } catch (ExecutionException e) {
+            view.isCurrent = false;
             if (!context.isStopping()) {
                 String reason = explain(topic, e.getCause());
                 context.readiness.lastError = reason;

@@ -147,7 +147,7 @@ public final class ConsumerService {
         try (ClusterWatch watch = new ClusterWatch(connection, context, topics)) {
             watch.start();
             // The output waits out an outage of any length.
-            Map<String, Object> writing = connection.clients.producer(
+            Map<String, Object> writing = connection.clients.serviceProducer(
                     pipeline.outputs.limits(),
                     watch.view.partitionsOf(pipeline.outputs.names()).count(),
                     Map.of(
@@ -170,6 +170,9 @@ public final class ConsumerService {
                             context,
                             () -> new KafkaProducer<>(writing, new ByteArraySerializer(), new ByteArraySerializer()));
             try {
+                if (producer != null) {
+                    new OutputWatch(context, pipeline.outputs, watch.view, () -> producer, writing).start();
+                }
                 KafkaConsumer<byte[], byte[]> consumer = ClusterWatch.connect(
                         context,
                         () -> new KafkaConsumer<>(reading, new ByteArrayDeserializer(), new ByteArrayDeserializer()));

@@ -11,6 +11,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.slf4j.LoggerFactory;
 
 final class ExitFlush {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -76,8 +77,20 @@ final class ExitFlush {
                 flushed.countDown();
             }
         });
-        if (!Threads.await(flushed, TIMEOUT) && sender.unacknowledged() > 0) {
+        long unacknowledged = Threads.await(flushed, TIMEOUT) ? 0 : sender.unacknowledged();
+        if (unacknowledged > 0) {
             print("error", sender.describeUnacknowledged());
+        }
+        sender.logTotal(unacknowledged);
+    }
+
+    /** Logs an error, also if the exit has stopped the log. */
+    void error(String text) {
+        if (!isExiting || !Logging.printIfInstalled(text)) {
+            LoggerFactory.getLogger(ExitFlush.class).error(text);
+            if (isExiting) {
+                System.err.println("error: " + text);
+            }
         }
     }
 

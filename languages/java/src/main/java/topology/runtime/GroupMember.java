@@ -69,9 +69,15 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final ClusterWatch.View cluster;
     private final String group;
     private final boolean stopsAtGap;
+    /** With the group protocol `consumer`, the cluster assigns the partitions, and a rejoin changes nothing. */
+    private final boolean rejoins;
+
     private final Positions positions;
     private final Refetcher refetcher;
     private final Progress progress;
+    private final FetchWait fetchWait;
+    private final OwnerWatch owners;
+    private final UnreadableBatches unreadable;
     private final Backpressure backpressure = new Backpressure();
     private final ExecutorService inOrder = Executors.newCachedThreadPool(Threads.named("partition"));
     private final @Nullable ThreadPoolExecutor byKey;
@@ -105,6 +111,10 @@ final class GroupMember implements ConsumerRebalanceListener {
         positions = new Positions(consumer, cluster);
         refetcher = new Refetcher(consumer, connection.clients);
         progress = new Progress(pipeline, cluster, connection.stuckAfter);
+        fetchWait = new FetchWait(consumer, connection.clients);
+        owners = new OwnerWatch(cluster, group, pipeline.inputs.keySet(), context.readiness.stall());
+        unreadable = new UnreadableBatches(context);
+        rejoins = !connection.clients.usesConsumerProtocol();
         int threads = pipeline.service.concurrency;
         byKey = threads == 0
                 ? null
@@ -179,7 +189,8 @@ final class GroupMember implements ConsumerRebalanceListener {
         long now = System.nanoTime();
         boolean isAnyPaused = false;
         boolean isAnyStale = false;
-        tasks.values().forEach(task -> task.settle(now));
+        tasks.values().forEach(PartitionTask::settle);
+        unreadable.retain(tasks);
         backpressure.update(tasks.values(), cluster.ends, now);
         for (PartitionTask task : List.copyOf(tasks.values())) {
             if (task.prefetch == Prefetch.DROPPED) {
@@ -187,11 +198,14 @@ final class GroupMember implements ConsumerRebalanceListener {
             }
             if (task.hasFailed() && !context.isStopping()) {
                 trace(task);
+            } else if (task.isPaused && unreadable.delays(task, now)) {
+                continue;
             } else if (backpressure.pauses(task) != task.isPaused) {
                 setPaused(task, !task.isPaused);
+                fetchWait.shorten(now);
             }
             isAnyPaused |= task.isPaused;
-            isAnyStale |= task.prefetch == Prefetch.STALE;
+            isAnyStale |= task.prefetch.isStale();
         }
         if (now - tickAt >= COMMIT_INTERVAL_NANOS) {
             tickAt = now;
@@ -201,12 +215,33 @@ final class GroupMember implements ConsumerRebalanceListener {
             Duration timeout = isAnyPaused ? POLL_WHILE_PAUSED : POLL;
             dispatch(consumer.poll(isAnyStale ? refetcher.pollTimeout(tasks.values()) : timeout));
             if (isAnyStale) {
-                discardStale();
+                // The poll has freed their records.
+                tasks.values().stream().filter(task -> task.prefetch.isStale()).forEach(this::discard);
             }
         } catch (NoOffsetForPartitionException e) {
             LOG.debug("the next step sets the first offsets of {}", e.partitions());
         } catch (OffsetOutOfRangeException e) {
             reposition(e);
+        } catch (KafkaException e) {
+            setAside(UnreadableBatches.blame(e, tasks.values()).orElseThrow(() -> e), e);
+        } catch (LinkageError e) {
+            if (!UnreadableBatches.isMissingCodec(e)) {
+                throw e;
+            }
+            // The poll has lost the records of other partitions, so all of them seek back.
+            unreadable.addAny(tasks.values(), e);
+            tasks.values().forEach(this::discard);
+        }
+    }
+
+    /** Makes the client drop the fetch with a batch that cannot be read. */
+    private void setAside(PartitionTask task, KafkaException error) {
+        if (task.prefetch == Prefetch.UNREADABLE) {
+            // The position that was to outdate the fetch has failed too.
+            discard(task);
+        } else {
+            unreadable.add(task, Objects.requireNonNullElse(error.getCause(), error));
+            refetcher.outdateUnreadable(task);
         }
     }
 
@@ -216,7 +251,7 @@ final class GroupMember implements ConsumerRebalanceListener {
             List<ConsumerRecord<byte[], byte[]>> records = polled.records(partition);
             PartitionTask task = tasks.get(partition);
             // A partition without a task is read again from the offset that `position` sets.
-            if (task != null && !records.isEmpty()) {
+            if (task != null && task.prefetch != Prefetch.UNREADABLE && !records.isEmpty()) {
                 last = admit(task, records);
             }
         }
@@ -247,16 +282,9 @@ final class GroupMember implements ConsumerRebalanceListener {
         return count == 0 ? null : task.add(List.copyOf(records.subList(0, count)), firstDropped);
     }
 
-    /** Pauses the partitions whose stale records a poll has freed. */
-    private void discardStale() {
-        for (PartitionTask task : tasks.values()) {
-            if (task.prefetch == Prefetch.STALE) {
-                task.prefetch = Prefetch.DISCARDED;
-                setPaused(task, true);
-                // The poll may have sent another fetch. The client drops the response if the position differs.
-                consumer.seek(task.partition, Math.max(task.end() - 1, 0));
-            }
-        }
+    private void discard(PartitionTask task) {
+        setPaused(task, true);
+        refetcher.discard(task);
     }
 
     /** Advances over transaction markers and aborted records, which would otherwise remain as lag. */
@@ -408,6 +436,10 @@ final class GroupMember implements ConsumerRebalanceListener {
         }
         shareMemory();
         progress.update(tasks.values());
+        fetchWait.update(tickAt);
+        if (owners.update(tasks.keySet(), tickAt) && rejoins) {
+            consumer.enforceRebalance("a partition has no owner");
+        }
         if (System.nanoTime() - refusedAt > 3 * COMMIT_INTERVAL_NANOS) {
             refused.close();
         }
@@ -439,7 +471,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         if (waiting > 0) {
             Threads.await(() -> released.stream().allMatch(task -> task.unacknowledged() == 0), Context.FLUSH_TIMEOUT);
         }
-        released.forEach(task -> task.settle(System.nanoTime()));
+        released.forEach(PartitionTask::settle);
         List<PartitionTask> advanced =
                 released.stream().filter(task -> task.next != task.committed).toList();
         try {
@@ -460,6 +492,7 @@ final class GroupMember implements ConsumerRebalanceListener {
     @Override
     public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
         context.metrics.rebalances.increment();
+        owners.rebalanced(System.nanoTime());
         partitions.stream().filter(partition -> !tasks.containsKey(partition)).forEach(unpositioned::add);
         consumer.pause(unpositioned);
         if (unpositioned.isEmpty()) {

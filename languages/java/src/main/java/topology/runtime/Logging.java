@@ -17,6 +17,7 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
+import org.jspecify.annotations.Nullable;
 import topology.runtime.codec.JsonWriter;
 
 final class Logging extends Formatter {
@@ -37,6 +38,8 @@ final class Logging extends Formatter {
     /** A logger forgets its level unless it is referenced. */
     private static final List<Logger> CONFIGURED = new CopyOnWriteArrayList<>();
 
+    private static volatile @Nullable Logging installed;
+
     private final Map<String, Level> levels = new HashMap<>(Map.of("", Level.INFO));
     private final boolean isJson;
 
@@ -54,6 +57,7 @@ final class Logging extends Formatter {
     }
 
     void install() {
+        installed = this;
         LogManager.getLogManager().reset();
         ConsoleHandler handler = new ConsoleHandler();
         handler.setLevel(Level.ALL);
@@ -68,6 +72,17 @@ final class Logging extends Formatter {
             logger.setLevel(level);
             CONFIGURED.add(logger);
         });
+    }
+
+    /** Prints an error without the handler, which the JVM removes when it exits. Returns false for another log. */
+    static boolean printIfInstalled(String error) {
+        Logging format = installed;
+        if (format != null) {
+            LogRecord record = new LogRecord(Level.SEVERE, error);
+            record.setLoggerName(Logging.class.getPackageName());
+            System.err.print(format.format(record));
+        }
+        return format != null;
     }
 
     @Override

@@ -4,6 +4,7 @@ package topology.runtime;
 
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -17,31 +18,83 @@ final class Losses {
     /** An outage fails a whole queue at once, so the losses after the first are logged as one number. */
     private static final Executor LATER = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
-    private record Lost(long records, SendException first) {
+    private record Lost(long records, @Nullable SendException first) {
+        static final Lost NONE = new Lost(0, null);
+
         Lost plus(Lost later) {
-            return new Lost(records + later.records, first);
+            return new Lost(records + later.records, first != null ? first : later.first);
         }
+
+        /** The larger of two sets that may overlap. */
+        Lost max(Lost other) {
+            return other.records > records ? other : this;
+        }
+
+        void throwIfAny() {
+            if (records > 0) {
+                throw new SendException(describe(records), false, first);
+            }
+        }
+    }
+
+    /** The losses during one flush. */
+    private static final class Flush {
+        /** Those of its own thread, which concern no other. */
+        Lost own = Lost.NONE;
+        /** Those of threads that were not in a flush, on whose behalf this one may wait. */
+        Lost others = Lost.NONE;
     }
 
     private final Context context;
     /** Without this, the flush of one thread could take the error of another, whose flush would then succeed. */
     private final Map<Thread, Lost> byCaller = new WeakHashMap<>();
+
+    private final Map<Thread, Flush> flushes = new HashMap<>();
     /** The losses since the last log entry of each topic that has had one within a second. */
     private final Map<String, Long> unlogged = new HashMap<>();
 
-    private volatile @Nullable Lost unreported;
+    /** The losses that no call has thrown. */
+    private volatile Lost unreported = Lost.NONE;
+    /** The losses that no flush has thrown. */
+    private Lost unflushed = Lost.NONE;
+
+    private long total;
 
     Losses(Context context) {
         this.context = context;
     }
 
+    static String describe(long records) {
+        return records + (records == 1 ? " queued record was" : " queued records were") + " not written";
+    }
+
     /** Notes a record that a thread has queued. */
-    synchronized void add(Thread caller, String topic, SendException error) {
-        Lost lost = new Lost(1, error);
-        Lost earlier = unreported;
-        unreported = earlier == null ? lost : earlier.plus(lost);
-        byCaller.merge(caller, lost, Lost::plus);
+    synchronized void addQueued(Thread caller, String topic, SendException error) {
+        if (!flushes.containsKey(caller)) {
+            share(caller, new Lost(1, error));
+        }
+        addFuture(caller, topic, error);
+    }
+
+    /** Notes a record that has a result of its own. Only a flush in which its thread waits for it fails as well. */
+    synchronized void addFuture(Thread caller, String topic, SendException error) {
+        Flush flush = flushes.get(caller);
+        if (flush != null) {
+            flush.own = flush.own.plus(new Lost(1, error));
+        }
+        total++;
         log(topic, error);
+    }
+
+    private void share(Thread caller, Lost lost) {
+        byCaller.merge(caller, lost, Lost::plus);
+        flushes.values().forEach(flush -> flush.others = flush.others.plus(lost));
+        unreported = unreported.plus(lost);
+        unflushed = unflushed.plus(lost);
+    }
+
+    synchronized long total() {
+        return total;
     }
 
     /** Logs a record whose caller may never look at the result. */
@@ -62,30 +115,49 @@ final class Losses {
         unlogged.clear();
     }
 
-    /** Throws the losses that no caller has seen. */
+    /** Waits for the earlier records, and throws the losses that concern this thread. A failed wait reports none. */
+    void flush(Runnable wait) {
+        Thread caller = Thread.currentThread();
+        synchronized (this) {
+            flushes.put(caller, new Flush());
+        }
+        try {
+            wait.run();
+        } catch (RuntimeException | Error e) {
+            cancelFlush(caller);
+            throw e;
+        }
+        endFlush(caller).throwIfAny();
+    }
+
+    private synchronized void cancelFlush(Thread caller) {
+        share(caller, flushes.remove(caller).own);
+    }
+
+    private synchronized Lost endFlush(Thread caller) {
+        Flush flush = flushes.remove(caller);
+        Lost earlier = Objects.requireNonNullElse(byCaller.remove(caller), Lost.NONE);
+        Lost lost = flush.own.plus(earlier.max(flush.others).max(unflushed));
+        unreported = Lost.NONE;
+        unflushed = Lost.NONE;
+        return lost;
+    }
+
+    /** Throws the losses that no caller has seen. A flush throws them again. */
     void throwUnreported() {
-        if (unreported != null) {
-            throwUnreportedOrOwn();
+        if (unreported.records() > 0) {
+            takeUnreported().throwIfAny();
         }
     }
 
-    /** Also throws if only other threads have seen the losses of this one. */
-    synchronized void throwUnreportedOrOwn() {
-        Lost own = byCaller.remove(Thread.currentThread());
-        Lost lost = unreported != null ? unreported : own;
-        unreported = null;
-        throwIfAny(lost);
+    private synchronized Lost takeUnreported() {
+        Lost lost = unreported;
+        unreported = Lost.NONE;
+        return lost;
     }
 
     /** Throws the losses that no caller has seen, and leaves them for the next caller too. */
     void peekUnreported() {
-        throwIfAny(unreported);
-    }
-
-    private static void throwIfAny(@Nullable Lost lost) {
-        if (lost != null) {
-            String what = lost.records() == 1 ? " queued record was" : " queued records were";
-            throw new SendException(lost.records() + what + " not written", false, lost.first());
-        }
+        unreported.throwIfAny();
     }
 }

@@ -46,7 +46,7 @@ public final class Outgoing {
     private @Nullable Message<?, ?> followed;
 
     /** A topic that a service writes, by its name on the cluster. */
-    record Destination(String name, int maxMessageBytes, Metrics.Produced metrics) {}
+    record Destination(String name, int maxMessageBytes, Outstanding outstanding) {}
 
     Outgoing(Destination destination, byte @Nullable [] key, byte @Nullable [] value) {
         this.destination = destination;
@@ -136,11 +136,23 @@ public final class Outgoing {
 
     /** Refuses a record above the producer's limit, before any other output of its handler is sent. */
     void checkSize(int limit) {
-        long size = size();
-        if (size > limit) {
-            String reason = "it has about " + size + " bytes, and `max.message.bytes` is " + limit;
-            throw SendException.of(destination.name(), new RecordTooLargeException(reason));
+        if (size() > limit) {
+            throw SendException.of(destination.name(), tooLarge(limit));
         }
+    }
+
+    /** Whether the record is above a limit even without the overhead, which is only estimated. */
+    boolean exceeds(int limit) {
+        return size() - RECORD_OVERHEAD > limit;
+    }
+
+    RecordTooLargeException tooLarge(int limit) {
+        return new RecordTooLargeException("it has about " + size() + " bytes, and `max.message.bytes` is " + limit);
+    }
+
+    /** The counter that the record belongs to if it is sent now. */
+    Outstanding.Counter counter() {
+        return destination.outstanding().counterOf(partition, framing == null ? key : null);
     }
 
     ProducerRecord<byte[], byte[]> toRecord() {

@@ -2,6 +2,7 @@
 
 package topology.runtime;
 
+import java.util.Collection;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,13 +26,20 @@ final class Outputs {
     }
 
     Outgoing.Destination add(String name, int maxMessageBytes) {
-        Outgoing.Destination destination = new Outgoing.Destination(name, maxMessageBytes, metrics.produced(name));
+        // A handler may also write the topic of its dead letters.
+        Outgoing.Destination known = destinations.get(name);
+        Outstanding outstanding = known != null ? known.outstanding() : new Outstanding(name, metrics.produced(name));
+        Outgoing.Destination destination = new Outgoing.Destination(name, maxMessageBytes, outstanding);
         destinations.put(name, destination);
         return destination;
     }
 
     Set<String> names() {
         return destinations.keySet();
+    }
+
+    Collection<Outgoing.Destination> destinations() {
+        return destinations.values();
     }
 
     List<Integer> limits() {

@@ -5,7 +5,6 @@
 
 package topology.runtime;
 
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -34,8 +33,14 @@ final class PartitionTask {
         DROPPED,
         /** A seek has outdated them. The next poll frees them, unless the partition is paused. */
         STALE,
+        /** The same after a batch that cannot be read. The position is wrong, so that poll's records are dropped. */
+        UNREADABLE,
         /** There are none. The partition is paused, and needs a seek when it resumes. */
-        DISCARDED
+        DISCARDED;
+
+        boolean isStale() {
+            return this == STALE || this == UNREADABLE;
+        }
     }
 
     final TopicPartition partition;
@@ -52,8 +57,8 @@ final class PartitionTask {
 
     // The state of the polling thread.
     private final Deque<Segment> unsettled = new ArrayDeque<>();
+    private final Deque<Segment> unhandled = new ArrayDeque<>();
     private long bytes;
-    private long progressAt = System.nanoTime();
     /** The offset that may be committed. */
     long next;
 
@@ -85,6 +90,7 @@ final class PartitionTask {
     Segment add(List<ConsumerRecord<byte[], byte[]>> records, long end) {
         Segment segment = new Segment(records, end);
         unsettled.add(segment);
+        unhandled.add(segment);
         bytes += segment.bytes;
         int size = records.size();
         for (int at = 0; isByKey && at < size; at++) {
@@ -95,7 +101,8 @@ final class PartitionTask {
             }
         }
         if (!isByKey && size > 0 && queues.add(WorkQueues.IN_ORDER, new WorkQueues.Work(segment, records, 0, size))) {
-            boolean isShort = cost.isLow() && resources.pipeline().service.batchWait.isZero();
+            boolean isShort =
+                    cost.isLow() && resources.pipeline().service.batchWait.isZero();
             Executor executor = isShort ? resources.loop()::runAfterStep : resources.inOrder();
             executor.execute(new PartitionWorker(this, resources, WorkQueues.IN_ORDER));
         }
@@ -103,27 +110,26 @@ final class PartitionTask {
     }
 
     /** Advances {@code next} over the records that are complete. */
-    void settle(long now) {
+    void settle() {
+        while (!unhandled.isEmpty() && unhandled.element().isHandled()) {
+            bytes -= unhandled.remove().bytes / 2;
+        }
         for (Segment first = unsettled.peek(); first != null; first = unsettled.peek()) {
-            int records = first.settle();
-            if (records > 0 || first.unacknowledged() == 0) {
-                progressAt = now;
-            }
-            input.metrics().consumed.add(records);
+            input.metrics().consumed.add(first.settle());
             next = first.nextOffset();
             if (!first.isSettled()) {
                 return;
             }
-            bytes -= unsettled.remove().bytes;
+            unsettled.remove();
+            bytes -= first.bytes - first.bytes / 2;
         }
-        progressAt = now;
     }
 
     void shareMemoryAmong(int partitions) {
         share = Backpressure.SHARED_BYTES / partitions;
     }
 
-    /** The memory of the records that are not settled. */
+    /** The memory of the records that are not settled. Those that only wait for their output count half. */
     long bytes() {
         return bytes;
     }
@@ -140,11 +146,6 @@ final class PartitionTask {
 
     int unacknowledged() {
         return unsettled.stream().mapToInt(Segment::unacknowledged).sum();
-    }
-
-    /** How long the oldest output has been waiting for the brokers. */
-    Duration waitingForOutput() {
-        return Duration.ofNanos(System.nanoTime() - progressAt);
     }
 
     /** The age of the first unsettled record in milliseconds; 0 without one. */

@@ -37,7 +37,8 @@ final class PartitionWorker implements Runnable, RecordProcessor.Host {
     @Override
     public void run() {
         Pipeline pipeline = resources.pipeline();
-        boolean isBatched = input.route() != null && input.route().subscription().many() != null;
+        boolean isBatched =
+                input.route() != null && input.route().subscription().many() != null;
         try (RecordProcessor processor = new RecordProcessor(pipeline, input, this)) {
             for (Work work = queues.take(key); work != null; work = queues.take(key)) {
                 if (key == WorkQueues.IN_ORDER) {
@@ -123,15 +124,17 @@ final class PartitionWorker implements Runnable, RecordProcessor.Host {
                 writeAndWait(record);
                 continue;
             }
-            Metrics.Produced metrics = record.destination.metrics();
+            Outstanding.Counter counter = record.counter();
+            counter.begin();
             origin.sent();
             try {
                 resources.producer().send(record.toRecord(), (unused, error) -> {
-                    metrics.count(error);
+                    counter.end(error);
                     origin.acknowledged(error);
                 });
             } catch (RuntimeException e) {
                 // Tracing reproduces the error, unless the task was cancelled.
+                counter.abandon();
                 origin.acknowledged(e);
                 throw new Halted();
             }
@@ -155,12 +158,10 @@ final class PartitionWorker implements Runnable, RecordProcessor.Host {
 
     private void writeAndWait(Outgoing record) {
         Future<RecordMetadata> sent = null;
+        Outstanding.Counter counter = record.counter();
+        counter.begin();
         try (Readiness.Stall stall = stall()) {
-            sent = resources
-                    .producer()
-                    .send(
-                            record.toRecord(),
-                            (unused, e) -> record.destination.metrics().count(e));
+            sent = resources.producer().send(record.toRecord(), (unused, error) -> counter.end(error));
             if (!Threads.await(sent::isDone, Duration.ofSeconds(1))) {
                 stall.report("waiting for topic `" + record.destination.name() + "` to acknowledge a record");
             }
@@ -169,6 +170,10 @@ final class PartitionWorker implements Runnable, RecordProcessor.Host {
             throw new Halted();
         } catch (ExecutionException | KafkaException e) {
             throw SendException.of(record.destination.name(), sent == null ? e : e.getCause());
+        } finally {
+            if (sent == null) {
+                counter.abandon();
+            }
         }
     }
 

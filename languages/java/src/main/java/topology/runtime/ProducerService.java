@@ -6,13 +6,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.apache.kafka.clients.producer.Callback;
+import java.util.function.Supplier;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
-import org.apache.kafka.clients.producer.ProducerRecord;
-import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.slf4j.LoggerFactory;
 
@@ -28,23 +25,6 @@ public final class ProducerService {
 
     /** A producer inside an application. Closing the service flushes the sender. */
     public record Connected(Sender sender, RunningService service) {}
-
-    record KafkaTransport(Producer<byte[], byte[]> producer) implements Sender.Transport {
-        @Override
-        public Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
-            return producer.send(record, callback);
-        }
-
-        @Override
-        public void flush() {
-            producer.flush();
-        }
-
-        @Override
-        public boolean hasPartition(String topic, int partition) {
-            return partition < producer.partitionsFor(topic).size();
-        }
-    }
 
     private final String topology;
     private final String name;
@@ -156,20 +136,20 @@ public final class ProducerService {
         outputs.lookUp(context.waiter());
         try (ClusterWatch watch = new ClusterWatch(connection, context, outputs.names())) {
             watch.start();
-            Map<String, Object> properties = connection.clients.producer(
+            Map<String, Object> properties = connection.clients.serviceProducer(
                     outputs.limits(),
                     watch.view.partitionsOf(outputs.names()).count(),
                     Map.of("client.id", context.clientId(), "max.block.ms", Sender.MAX_BLOCK.toMillis()));
-            Producer<byte[], byte[]> producer = ClusterWatch.connect(
-                    context,
-                    () -> new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer()));
-            try {
-                sender.open(new KafkaTransport(producer));
+            Supplier<Producer<byte[], byte[]>> create =
+                    () -> new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
+            int maxRecordBytes = connection.clients.maxRecordBytes(outputs.limits());
+            try (KafkaTransport transport =
+                    ClusterWatch.connect(context, () -> new KafkaTransport(create, watch.view, maxRecordBytes))) {
+                new OutputWatch(context, outputs, watch.view, transport::producer, properties).start();
+                sender.open(transport);
                 context.markStarted();
                 work.run();
                 sender.finish();
-            } finally {
-                producer.close(Duration.ZERO);
             }
         }
     }
@@ -187,7 +167,7 @@ public final class ProducerService {
                 source.produce(sender, context);
                 // Without a signal, the records may take as long as the producer's own timeout allows.
                 if (!context.isStopping()) {
-                    sender.flush();
+                    sender.drain();
                 }
             } catch (Throwable e) {
                 if (!isAbandoned.get()) {

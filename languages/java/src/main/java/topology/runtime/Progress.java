@@ -1,4 +1,4 @@
-// Derives the lag, the stuck handlers and the stalled output from the tasks, once a second.
+// Derives the lag and the stuck handlers from the tasks, once a second.
 
 package topology.runtime;
 
@@ -16,12 +16,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 final class Progress {
-    private static final Duration OUTPUT_TIMEOUT = Duration.ofSeconds(15);
-
     private final Pipeline pipeline;
     private final ClusterWatch.View cluster;
     private final @Nullable Duration stuckAfter;
-    private final Readiness.Stall output;
     /** When each message that is in a handler was first seen there. Handlers read no clock for this. */
     private Map<Message<?, ?>, Long> since = Map.of();
 
@@ -29,7 +26,6 @@ final class Progress {
         this.pipeline = pipeline;
         this.cluster = cluster;
         this.stuckAfter = stuckAfter;
-        output = pipeline.context.readiness.stall();
     }
 
     void update(Collection<PartitionTask> tasks) {
@@ -42,13 +38,6 @@ final class Progress {
             }
         }
         pipeline.context.metrics.lags = lags;
-        tasks.stream()
-                .filter(task -> task.waitingForOutput().compareTo(OUTPUT_TIMEOUT) > 0)
-                .findFirst()
-                .ifPresentOrElse(
-                        task -> output.report(
-                                "the brokers have not acknowledged the output of " + task.partition + " for 15 s"),
-                        output::close);
         if (stuckAfter != null) {
             findStuck(stuckAfter);
         }

@@ -7,6 +7,7 @@ package topology.runtime;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Optional;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -34,6 +35,22 @@ final class Refetcher {
             seekToDropped(task);
         }
         task.prefetch = Prefetch.STALE;
+    }
+
+    /** Outdates a fetch whose next batch cannot be read. Only a position other than its own does that. */
+    void outdateUnreadable(PartitionTask task) {
+        consumer.seek(task.partition, task.end() + 1);
+        task.prefetch = Prefetch.UNREADABLE;
+    }
+
+    /** Keeps the client from fetching for a task, whose partition is paused, until it seeks to the dropped records. */
+    void discard(PartitionTask task) {
+        if (task.prefetch == Prefetch.VALID || task.prefetch == Prefetch.UNREADABLE) {
+            task.droppedEpoch = Optional.empty();
+        }
+        task.prefetch = Prefetch.DISCARDED;
+        // The poll may have sent another fetch. The client drops the response if the position differs.
+        consumer.seek(task.partition, Math.max(task.end() - 1, 0));
     }
 
     /** The shortest timeout with which the next poll frees outdated records. */

@@ -83,6 +83,10 @@ final class Segment {
         handledBefore(count);
     }
 
+    boolean isHandled() {
+        return handled.get() == size;
+    }
+
     /** Waits until the last record is handled, or the time has passed. */
     void awaitHandled(Duration time) {
         Threads.await(allHandled, time);

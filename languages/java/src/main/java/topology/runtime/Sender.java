@@ -8,6 +8,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -29,6 +30,13 @@ public final class Sender {
         default boolean hasPartition(String topic, int partition) {
             return true;
         }
+
+        default int maxRecordBytes() {
+            return Integer.MAX_VALUE;
+        }
+
+        /** Notes the result of a record. {@code isIdle} tells whether all records that have begun have one. */
+        default void ended(@Nullable Exception error, BooleanSupplier isIdle) {}
     }
 
     /** Who calls a sender. */
@@ -48,8 +56,10 @@ public final class Sender {
     private final AsyncSends async;
     private final LongAdder begun = new LongAdder();
     private final LongAdder ended = new LongAdder();
+    private final BooleanSupplier isIdle = () -> unacknowledged() == 0;
     private final CountDownLatch connectedOrClosed = new CountDownLatch(1);
     private volatile @Nullable Transport transport;
+    private long loggedTotal;
 
     Sender(Outputs outputs, Context context, Callers callers, Duration connectTimeout) {
         this.outputs = outputs;
@@ -69,15 +79,15 @@ public final class Sender {
     public <K, V> void queue(
             Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
         Outgoing record = encode(topic, key, value, options);
-        Outgoing.Destination destination = record.destination;
+        Outstanding.Counter counter = record.counter();
         Thread caller = Thread.currentThread();
-        exit.queued(start(record, (unused, error) -> {
+        exit.queued(start(record, counter, (unused, error) -> {
             if (error != null) {
-                SendException lost = SendException.of(destination.name(), error);
-                losses.add(caller, destination.name(), lost);
+                SendException lost = SendException.of(counter.topic(), error);
+                losses.addQueued(caller, counter.topic(), lost);
                 exit.lost(lost);
             }
-            end(destination, error);
+            end(counter, error);
         }));
     }
 
@@ -91,12 +101,13 @@ public final class Sender {
             Topic<K, V> topic, @Nullable K key, @Nullable V value, @Nullable Consumer<Outgoing> options) {
         Outgoing record = encode(topic, key, value, options);
         Outgoing.Destination destination = record.destination;
+        Outstanding.Counter counter = record.counter();
         CompletableFuture<Exception> failed = new CompletableFuture<>();
-        Future<RecordMetadata> sent = start(record, (unused, error) -> {
+        Future<RecordMetadata> sent = start(record, counter, (unused, error) -> {
             if (error != null) {
                 failed.complete(error);
             }
-            end(destination, error);
+            end(counter, error);
         });
         try {
             return sent.get();
@@ -128,15 +139,17 @@ public final class Sender {
     /**
      * Waits until all earlier records are acknowledged or have failed.
      *
-     * @throws SendException if a queued record was not written
+     * @throws SendException if a record of this thread was not written, or one that no other flush reports
+     * @throws InterruptException if the thread is interrupted; a later flush then reports the losses
      */
     public void flush() {
+        losses.flush(this::awaitEarlierRecords);
+    }
+
+    /** Waits for the records of a function that has returned. A loss that it has handled is no error. */
+    void drain() {
         awaitEarlierRecords();
-        if (callers == Callers.APPLICATION) {
-            losses.throwUnreportedOrOwn();
-        } else {
-            losses.throwUnreported();
-        }
+        losses.throwUnreported();
     }
 
     void open(Transport connected) {
@@ -146,7 +159,7 @@ public final class Sender {
 
     /** Waits for the remaining records at shutdown. */
     void finish() {
-        if (!Threads.await(() -> unacknowledged() == 0, Context.FLUSH_TIMEOUT)) {
+        if (!Threads.await(isIdle, Context.FLUSH_TIMEOUT)) {
             throw new ServiceException(describeUnacknowledged());
         }
         losses.throwUnreported();
@@ -157,8 +170,19 @@ public final class Sender {
         transport = null;
         connectedOrClosed.countDown();
         async.close();
-        losses.logCounts();
         exit.uninstall();
+        losses.logCounts();
+        // Closing the client has failed the records that it still had.
+        logTotal(0);
+    }
+
+    /** Logs the number of all records that were not written, unless that is known. */
+    synchronized void logTotal(long unacknowledged) {
+        long total = losses.total() + unacknowledged;
+        if (total > loggedTotal) {
+            loggedTotal = total;
+            exit.error("producer `" + context.service() + "`: " + Losses.describe(total) + " in total");
+        }
     }
 
     /** Also throws for the failed futures, because their log entries may no longer be written. */
@@ -203,40 +227,42 @@ public final class Sender {
     }
 
     /** Passes a record to the transport on this thread. Unless this throws, the callback must call {@code end}. */
-    private Future<RecordMetadata> start(Outgoing record, Callback callback) {
+    private Future<RecordMetadata> start(Outgoing record, Outstanding.Counter counter, Callback callback) {
         if (callers == Callers.FUNCTION) {
             losses.throwUnreported();
         }
         String topic = record.destination.name();
         try {
-            begin(topic);
+            begin(counter);
             Transport current = transport;
             current = current != null ? current : awaitConnection(topic, connectTimeout);
             async.awaitSubmitted(topic);
-            return current.send(record.toRecord(), callback);
+            return pass(record, current, callback);
         } catch (RuntimeException e) {
-            end(record.destination, e);
+            end(counter, e);
             throw e instanceof InterruptException ? e : SendException.of(topic, e);
         }
     }
 
     private void submit(Outgoing record, CompletableFuture<RecordMetadata> result) {
-        Outgoing.Destination destination = record.destination;
+        Outstanding.Counter counter = record.counter();
+        Thread caller = Thread.currentThread();
         Callback callback = (metadata, error) -> {
             if (error == null) {
                 async.complete(() -> result.complete(metadata));
             } else {
-                losses.log(destination.name(), error);
-                async.complete(() -> result.completeExceptionally(SendException.of(destination.name(), error)));
+                SendException lost = SendException.of(counter.topic(), error);
+                losses.addFuture(caller, counter.topic(), lost);
+                async.complete(() -> result.completeExceptionally(lost));
             }
-            end(destination, error);
+            end(counter, error);
         };
         long submitted = System.nanoTime();
         try {
-            begin(destination.name());
+            begin(counter);
             async.submit(record, () -> startLater(record, Duration.ofNanos(System.nanoTime() - submitted), callback));
         } catch (RuntimeException e) {
-            end(destination, e);
+            end(counter, e);
             throw e;
         }
     }
@@ -252,23 +278,39 @@ public final class Sender {
             if (record.partition != null && !current.hasPartition(topic, record.partition)) {
                 throw SendException.of(topic, "it has no partition " + record.partition);
             }
-            current.send(record.toRecord(), callback);
+            pass(record, current, callback);
         } catch (RuntimeException | Error e) {
             callback.onCompletion(null, SendException.of(topic, e));
         }
     }
 
+    /** The client would only refuse a record that exceeds a whole request. */
+    private static Future<RecordMetadata> pass(Outgoing record, Transport to, Callback callback) {
+        ProducerRecord<byte[], byte[]> framed = record.toRecord();
+        if (!record.exceeds(to.maxRecordBytes())) {
+            return to.send(framed, callback);
+        }
+        Exception error = record.tooLarge(to.maxRecordBytes());
+        callback.onCompletion(null, error);
+        return CompletableFuture.failedFuture(error);
+    }
+
     /** Counts a record before the check, so that a shutdown either refuses it or waits for it. */
-    private void begin(String topic) {
+    private void begin(Outstanding.Counter counter) {
         begun.increment();
+        counter.begin();
         if (callers == Callers.APPLICATION && context.isStopping()) {
-            throw unavailable(topic);
+            throw unavailable(counter.topic());
         }
     }
 
-    private void end(Outgoing.Destination destination, @Nullable Exception error) {
-        destination.metrics().count(error);
+    private void end(Outstanding.Counter counter, @Nullable Exception error) {
+        counter.end(error);
         ended.increment();
+        Transport current = transport;
+        if (current != null) {
+            current.ended(error, isIdle);
+        }
     }
 
     private Transport awaitConnection(String topic, Duration time) {
