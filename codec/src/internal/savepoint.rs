@@ -4,6 +4,9 @@
 //! instances. The [`Instruction`] is at partition 0 of every changelog, or of every input of a stateless flow. Each input
 //! partition has the [`Status`] of its task. Readers ignore further fields, and messages with another label.
 //!
+//! Lag monitors take these offsets for those of a consumer. So they are committed at the ends of their partitions, and
+//! the group is deleted afterwards: by the command, or else by an instance.
+//!
 //! The side of the command is here too, because the CLI and the admin commands of a service share it:
 //!
 //! * `cluster`: what it needs from the cluster.

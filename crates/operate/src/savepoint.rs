@@ -8,10 +8,8 @@ pub(crate) mod clients;
 
 use std::sync::atomic::Ordering;
 
-use codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+use codec::internal::savepoint::{self, Lease, SavepointError};
 use codec::state_identity::StateIdentity;
-use records::Cluster;
-use records::internal::delete_group;
 use topology::Topology;
 use topology::ir::{Environment, Service};
 
@@ -25,8 +23,7 @@ use crate::program::ServiceProgram;
 /// Keeps the instances from processing, and other commands from taking a savepoint. Dropping it lets them continue.
 #[derive(Debug, Default)]
 pub(crate) struct Savepoint {
-    /// With the cluster and the id of the group that carries the messages.
-    lease: Option<(Lease, Cluster, String)>,
+    lease: Option<Lease>,
     is_group_empty: bool,
 }
 
@@ -35,7 +32,7 @@ pub(crate) struct Savepoint {
 pub(crate) fn reach(context: &ClusterContext, name: &str, observer: &dyn Observer) -> Result<Savepoint, Failure> {
     let group = context.group(name)?;
     take(context, &group, observer, |savepoint, client| {
-        savepoint.is_group_empty = savepoint::empty_group(savepoint.lease(), client)?;
+        savepoint.is_group_empty = savepoint::empty_group(savepoint.lease.as_ref(), client)?;
         Ok(savepoint.is_group_empty)
     })
 }
@@ -88,8 +85,8 @@ impl Savepoint {
     }
 
     /// Tells the instances that their flow was replaced, so that they never process again.
-    pub(crate) fn retire(mut self) {
-        if let Some((lease, ..)) = self.lease.take() {
+    pub(crate) fn retire(self) {
+        if let Some(lease) = self.lease {
             lease.retire(None);
         }
     }
@@ -100,8 +97,8 @@ impl Savepoint {
     }
 
     /// Like [`retire_other_flows`](Self::retire_other_flows), for a service that has not been built.
-    pub(crate) fn retire_all_but(mut self, topology: &Topology, service: &Service, environment: Option<&Environment>) {
-        let Some((lease, ..)) = self.lease.take() else { return };
+    pub(crate) fn retire_all_but(self, topology: &Topology, service: &Service, environment: Option<&Environment>) {
+        let Some(lease) = self.lease else { return };
         let identities = topology.state_identities(service, environment);
         let identities = identities.values().map(StateIdentity::to_bytes).collect();
         let topics = topology.flow_topics(service);
@@ -111,30 +108,11 @@ impl Savepoint {
     }
 
     pub(crate) fn claim(client: &GroupClient<'_>) -> Result<Self, SavepointError> {
-        let cluster = &client.context.cluster;
-        let id = savepoint::group(client.group.id());
-        let lease = Lease::acquire(clients::messages(cluster, &id)?, client.topics())?;
-        Ok(Self { lease: lease.map(|lease| (lease, cluster.clone(), id)), is_group_empty: false })
+        let messages = clients::messages(&client.context.cluster, savepoint::group(client.group.id()))?;
+        Ok(Self { lease: Lease::acquire(messages, client)?, is_group_empty: false })
     }
 
     pub(crate) fn drain(&self, client: &GroupClient<'_>) -> Result<bool, SavepointError> {
-        self.lease().map_or(Ok(false), |lease| savepoint::drain(lease, client))
-    }
-
-    fn lease(&self) -> Option<&Lease> {
-        self.lease.as_ref().map(|(lease, ..)| lease)
-    }
-}
-
-impl Drop for Savepoint {
-    fn drop(&mut self) {
-        let Some((lease, cluster, id)) = self.lease.take() else { return };
-        // The caller's thread may belong to a runtime. If these steps fail, the lease and the offsets expire.
-        let cleanup = std::thread::spawn(move || {
-            if let (true, Ok(runtime)) = (lease.withdraw(), interrupt::runtime()) {
-                runtime.block_on(delete_group(&cluster, &id)).ok();
-            }
-        });
-        cleanup.join().ok();
+        self.lease.as_ref().map_or(Ok(false), |lease| savepoint::drain(lease, client))
     }
 }

@@ -200,6 +200,7 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
     }
     if let Some(group) = savepoint_group(topology, service) {
         collector.needs(Right::group(Operation::Read, &group), "answers requests for a savepoint", place);
+        collector.needs(Right::group(Operation::Delete, &group), "deletes the messages of a savepoint", place);
     }
     for topic in own {
         let place =

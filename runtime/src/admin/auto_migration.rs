@@ -15,8 +15,8 @@ use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
 use super::driver::Driver;
-use super::migrate::rollout::is_due;
-use super::savepoint::{Savepoint, was_last_paused};
+use super::migrate::rollout::{is_due, is_replaced};
+use super::savepoint::Savepoint;
 use super::writer::StateWriter;
 use crate::client::config::transactional_config;
 use crate::client::producer::TransactionWriter;
@@ -82,7 +82,7 @@ async fn migrate(processor: &Processor, service: &Service) -> Result<(), Service
     let mut backoff = MIN_BACKOFF;
     while !service.shutdown().is_set() && is_due(processor, &driver).await? {
         // An old instance that restarts during a rollout must not retire the new ones.
-        is_rollback = is_rollback || was_last_paused(processor.flow_digest(), &driver)?;
+        is_rollback = is_rollback || is_replaced(processor, &driver)?;
         if is_rollback {
             let reason = "waiting, because a migration has replaced this flow; to roll back, run `topology migrate` \
                           or `admin migrate` with this version";

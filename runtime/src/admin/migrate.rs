@@ -143,7 +143,8 @@ async fn commit(
     let (records, bytes) = derived.as_ref().map_or((0, 0), |rows| rows.size);
     let size = partitions.iter().map(PartitionMigration::size).fold(Size { records, bytes }, Size::plus);
     let mut stores = Vec::new();
-    let checkpoints = missed.checkpoints(driver).await?;
+    let mut checkpoints = missed.checkpoints(driver).await?;
+    checkpoints.extend(group.replaced_flows(partitions));
     group.commit(size.timeout(), missed, |writer| {
         let mut write = |record: StateRecord<'_>| writer.write(record).map_err(not_migrated);
         partitions.iter().try_for_each(|partition| partition.begin_rewrite(&mut write))?;

@@ -8,9 +8,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::block_in_place;
 use topology_codec::admin::Operation;
-use topology_codec::internal::savepoint::{
-    self, Lease, MessageGroup as _, ProcessorGroup as _, SavepointError, Status,
-};
+use topology_codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
 
 use super::driver::{Driver, blocking, error, interrupted};
 use super::terminal::note;
@@ -34,7 +32,7 @@ impl<'d, O: Operation> Savepoint<'d, O> {
         let mut waiting_since: Option<Instant> = None;
         loop {
             let messages = Box::new(blocking(|| MessageClient::connect(&driver.config))?);
-            match block_in_place(|| Lease::acquire(messages, client.topics())) {
+            match block_in_place(|| Lease::acquire(messages, &client)) {
                 Ok(lease) => return Ok(Self { client, lease }),
                 Err(SavepointError::Taken) if waiting_since.is_none() => {
                     driver.terminal.iter().for_each(|_| note(&format!("waiting, because {}", SavepointError::Taken)));
@@ -78,6 +76,7 @@ impl<'d, O: Operation> Savepoint<'d, O> {
         let drain = || savepoint::drain(&lease, &self.client).map_err(|cause| failed(self.client.driver, &cause));
         if blocking(|| self.client.member_count())? == 1 && block_in_place(drain)? {
             tracing::info!("stopping at a savepoint");
+            lease.keep_answers();
         }
         Ok(Some(lease))
     }
@@ -104,17 +103,6 @@ impl<'d, O: Operation> Savepoint<'d, O> {
             Ok(())
         };
         block_in_place(run).map_err(|cause| failed(driver, &cause))
-    }
-}
-
-/// Whether the flow with this digest has answered the last request for a savepoint, as far as the ACLs show that.
-pub(super) fn was_last_paused<O>(flow: u32, driver: &Driver<O>) -> Result<bool, ServiceError> {
-    let client = blocking(|| GroupClient::connect(driver))?;
-    let messages = blocking(|| MessageClient::connect(&driver.config))?;
-    match block_in_place(|| messages.read(&client.topics().inputs)) {
-        Ok(found) => Ok(found.values().any(|metadata| Status::flow_of(metadata) == Some(flow))),
-        Err(SavepointError::Denied) => Ok(false),
-        Err(cause) => Err(failed(driver, &cause)),
     }
 }
 

@@ -2,9 +2,11 @@
 //!
 //! * [`follower`]: exchanges both with the cluster.
 //! * [`absence`]: the time that an instance spends outside its group.
+//! * [`cleanup`]: deletes the messages afterwards.
 
 pub(crate) mod follower;
 mod absence;
+pub(crate) mod cleanup;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;

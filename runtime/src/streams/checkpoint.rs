@@ -18,6 +18,7 @@
 //! * `cluster`: refuses state from another cluster; `copied` replaces its checkpoints.
 //! * `placement`: the partition count by which the state is distributed.
 //! * `unmigrated`: stops a service whose state needs a migration, before it writes anything.
+//! * `replaced_flows`: the flows that a migration has replaced.
 //! * `loss`: the errors with which the service stops.
 
 mod changelog_ids;
@@ -35,6 +36,7 @@ pub(crate) mod placement;
 mod probe;
 mod recovery;
 mod recreated_sources;
+pub(crate) mod replaced_flows;
 mod rewrite;
 mod scan;
 mod task;

@@ -19,8 +19,11 @@ pub trait MessageGroup: Send {
     /// The metadata of those partitions that have an offset.
     fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError>;
 
-    /// Commits the offset 0 with this metadata.
-    fn write(&self, partitions: &[Partition], metadata: &str) -> Result<(), SavepointError>;
+    /// Commits the offsets with this metadata.
+    fn write(&self, offsets: &BTreeMap<Partition, i64>, metadata: &str) -> Result<(), SavepointError>;
+
+    /// Deletes the group.
+    fn delete(&self) -> Result<(), SavepointError>;
 }
 
 /// The group of the processor, and its topics. All methods block.

@@ -105,7 +105,7 @@ pub fn empty_group(lease: Option<&Lease>, group: &dyn ProcessorGroup) -> Result<
     }
     let Some(lease) = lease else { return Ok(!group.has_members()?) };
     if !is_drained {
-        lease.include_inputs(group.topics());
+        lease.include_inputs(group);
     }
     lease.publish(Instruction::Leave)?;
     let deadline = Instant::now() + if is_drained { ANSWER_TIMEOUT } else { UNANSWERED_TIMEOUT };

@@ -10,35 +10,48 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{ABANDONED_AFTER, GroupTopics, Instruction, MessageGroup, Partition, SavepointError};
+use super::{ABANDONED_AFTER, GroupTopics, Instruction, MessageGroup, Partition, ProcessorGroup, SavepointError};
 
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a command leaves [`Instruction::Retire`] in place, so that the instances see it.
-const RETIREMENT_NOTICE: Duration = Duration::from_millis(500);
+const RETIREMENT_NOTICE: Duration = Duration::from_secs(1);
 
-/// The exclusive use of a processor's savepoint. Dropping it lets the instances continue.
+/// The exclusive use of a processor's savepoint. Dropping it lets the instances continue, and deletes the messages.
+/// That blocks.
 pub struct Lease(Arc<Mutex<InstructionWriter>>);
 
 struct InstructionWriter {
     messages: Box<dyn MessageGroup>,
-    /// The partitions whose metadata is the instruction.
-    partitions: Vec<Partition>,
+    /// The offsets whose metadata is the instruction.
+    offsets: BTreeMap<Partition, i64>,
     /// A random number that identifies this command.
     owner: u32,
     renewal: u64,
     instruction: Instruction,
+    keeps_answers: bool,
 }
 
 impl Lease {
     /// Claims the savepoint, which does not affect the instances yet. Returns `None` if the ACLs do not allow that, or
     /// if the processor has no topics. Blocks.
-    pub fn acquire(messages: Box<dyn MessageGroup>, topics: &GroupTopics) -> Result<Option<Self>, SavepointError> {
+    pub fn acquire(
+        messages: Box<dyn MessageGroup>,
+        group: &dyn ProcessorGroup,
+    ) -> Result<Option<Self>, SavepointError> {
+        let topics = group.topics();
         let partitions = if topics.changelogs.is_empty() { first_inputs(topics) } else { topics.changelogs.clone() };
         if partitions.is_empty() {
             return Ok(None);
         }
         let owner = u32::try_from(RandomState::new().hash_one(0_u8) >> 32).unwrap_or_default();
-        let mut writer = InstructionWriter { messages, partitions, owner, renewal: 0, instruction: Instruction::Claim };
+        let mut writer = InstructionWriter {
+            messages,
+            offsets: end_offsets(group, partitions),
+            owner,
+            renewal: 0,
+            instruction: Instruction::Claim,
+            keeps_answers: false,
+        };
         match writer.require_free().and_then(|()| writer.write()) {
             Err(SavepointError::Denied) => return Ok(None),
             written => written?,
@@ -54,15 +67,12 @@ impl Lease {
     /// Tells the instances that have run before never to process again, unless they have the flow with this digest.
     pub fn retire(self, flow: Option<u32>) {
         // An instance that misses this still repeats its startup checks.
-        self.publish(Instruction::Retire(flow)).or_else(|_| self.publish(Instruction::Retire(flow))).ok();
+        self.publish(Instruction::Retire(flow)).ok();
     }
 
-    /// Lets the instances continue, and waits for their last answers. Returns whether the group may then be deleted.
-    pub fn withdraw(self) -> bool {
-        self.publish(Instruction::Continue).is_ok() && {
-            thread::sleep(RENEWAL_INTERVAL);
-            lock(&self.0).require_own().is_ok()
-        }
+    /// Leaves the messages in place, so that the next version finds the flow that has stopped. It then deletes them.
+    pub fn keep_answers(&self) {
+        lock(&self.0).keeps_answers = true;
     }
 
     /// A round that no earlier command has used.
@@ -77,11 +87,15 @@ impl Lease {
     }
 
     /// Also addresses a stateless flow whose group has the changelogs of an earlier or a later flow.
-    pub(super) fn include_inputs(&self, topics: &GroupTopics) {
+    pub(super) fn include_inputs(&self, group: &dyn ProcessorGroup) {
+        let inputs = first_inputs(group.topics());
+        if group.topics().changelogs.is_empty() || inputs.is_empty() {
+            return;
+        }
+        let inputs = end_offsets(group, inputs);
         let mut writer = lock(&self.0);
-        let inputs = first_inputs(topics);
-        if !topics.changelogs.is_empty() && !inputs.is_empty() && writer.messages.write(&inputs, "").is_ok() {
-            writer.partitions.extend(inputs);
+        if writer.messages.write(&inputs, "").is_ok() {
+            writer.offsets.extend(inputs);
         }
     }
 
@@ -92,10 +106,17 @@ impl Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        if !lock(&self.0).instruction.is_final() {
-            // If this fails, the lease expires.
-            self.publish(Instruction::Continue).ok();
+        let mut writer = lock(&self.0);
+        if !writer.instruction.is_final() {
+            writer.instruction = Instruction::Continue;
         }
+        // If this fails, the lease expires, and an instance deletes the group.
+        if writer.renew().is_err() || writer.keeps_answers {
+            return;
+        }
+        // An answer that arrived after the deletion would create the group again.
+        thread::sleep(if writer.instruction == Instruction::Continue { RENEWAL_INTERVAL } else { RETIREMENT_NOTICE });
+        writer.require_own().and_then(|()| writer.messages.delete()).ok();
     }
 }
 
@@ -108,26 +129,28 @@ impl fmt::Debug for Lease {
 impl InstructionWriter {
     /// Fails if another command renews its lease.
     fn require_free(&self) -> Result<(), SavepointError> {
-        let before = self.messages.read(&self.partitions)?;
-        let waits = before.values().map(|metadata| match Instruction::parse(metadata) {
-            None | Some(Instruction::Continue) => Duration::ZERO,
-            Some(Instruction::Retire(_)) => RETIREMENT_NOTICE,
-            Some(_) => ABANDONED_AFTER,
-        });
-        let deadline = Instant::now() + waits.max().unwrap_or_default();
-        while Instant::now() < deadline {
+        let before = self.read()?;
+        let is_held = before.values().filter_map(|it| Instruction::parse(it)).any(|it| it != Instruction::Continue);
+        let start = Instant::now();
+        while is_held && start.elapsed() < ABANDONED_AFTER {
             thread::sleep(RENEWAL_INTERVAL);
-            if self.messages.read(&self.partitions)? != before {
-                return Err(SavepointError::Taken);
+            match self.read()? {
+                found if found.is_empty() => break,
+                found if found != before => return Err(SavepointError::Taken),
+                _ => {}
             }
         }
         Ok(())
     }
 
+    fn read(&self) -> Result<BTreeMap<Partition, String>, SavepointError> {
+        self.messages.read(&self.offsets.keys().cloned().collect::<Vec<_>>())
+    }
+
     fn require_own(&self) -> Result<(), SavepointError> {
         let own = format!(",{}", self.owner);
         let is_foreign = |metadata: &String| Instruction::parse(metadata).is_some() && !metadata.ends_with(&own);
-        if self.messages.read(&self.partitions)?.values().any(is_foreign) { Err(SavepointError::Taken) } else { Ok(()) }
+        if self.read()?.values().any(is_foreign) { Err(SavepointError::Taken) } else { Ok(()) }
     }
 
     fn renew(&mut self) -> Result<(), SavepointError> {
@@ -137,7 +160,7 @@ impl InstructionWriter {
 
     fn write(&mut self) -> Result<(), SavepointError> {
         self.renewal += 1;
-        self.messages.write(&self.partitions, &self.instruction.to_metadata(self.renewal, self.owner))
+        self.messages.write(&self.offsets, &self.instruction.to_metadata(self.renewal, self.owner))
     }
 }
 
@@ -155,6 +178,12 @@ fn keep_renewing(writer: &Weak<Mutex<InstructionWriter>>) {
 
 fn first_inputs(topics: &GroupTopics) -> Vec<Partition> {
     topics.inputs.iter().filter(|(_, partition)| *partition == 0).cloned().collect()
+}
+
+/// They matter only to lag monitors, so an offset that cannot be fetched is 0.
+fn end_offsets(group: &dyn ProcessorGroup, partitions: Vec<Partition>) -> BTreeMap<Partition, i64> {
+    let mut ranges = group.unprocessed(&partitions).unwrap_or_default();
+    partitions.into_iter().map(|id| (id.clone(), ranges.remove(&id).unwrap_or_default().end)).collect()
 }
 
 fn lock(writer: &Mutex<InstructionWriter>) -> MutexGuard<'_, InstructionWriter> {

@@ -1,11 +1,12 @@
 //! Gives the savepoint algorithm access to the cluster, through the clients of the CLI.
 
 use std::collections::BTreeMap;
+use std::thread;
 use std::time::Duration;
 
 use codec::internal::savepoint::{GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
 use records::Cluster;
-use records::internal::{committed, is_denied};
+use records::internal::{committed, delete_group, is_denied};
 use records::partitions::Partitions;
 use records::read::Range;
 use tokio::time::timeout;
@@ -26,11 +27,16 @@ pub(crate) struct GroupClient<'a> {
     is_interrupted: &'a dyn Fn() -> bool,
 }
 
-struct MessageClient(Partitions);
+struct MessageClient {
+    offsets: Partitions,
+    cluster: Cluster,
+    id: String,
+}
 
 /// Connects to the group that carries the messages.
-pub(super) fn messages(cluster: &Cluster, id: &str) -> Result<Box<dyn MessageGroup>, SavepointError> {
-    Ok(Box::new(MessageClient(Partitions::connect(cluster, Some(id)).map_err(failed)?)))
+pub(super) fn messages(cluster: &Cluster, id: String) -> Result<Box<dyn MessageGroup>, SavepointError> {
+    let offsets = Partitions::connect(cluster, Some(&id)).map_err(failed)?;
+    Ok(Box::new(MessageClient { offsets, cluster: cluster.clone(), id }))
 }
 
 impl<'a> GroupClient<'a> {
@@ -81,13 +87,19 @@ impl ProcessorGroup for GroupClient<'_> {
 
 impl MessageGroup for MessageClient {
     fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
-        let found = committed(&self.0, partitions).map_err(denied_or_failed)?;
+        let found = committed(&self.offsets, partitions).map_err(denied_or_failed)?;
         Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect())
     }
 
-    fn write(&self, partitions: &[Partition], metadata: &str) -> Result<(), SavepointError> {
-        let offsets = partitions.iter().map(|partition| (partition.clone(), 0)).collect();
-        self.0.commit_replacing_metadata(&offsets, |_| metadata.to_owned()).map(drop).map_err(denied_or_failed)
+    fn write(&self, offsets: &BTreeMap<Partition, i64>, metadata: &str) -> Result<(), SavepointError> {
+        self.offsets.commit_replacing_metadata(offsets, |_| metadata.to_owned()).map(drop).map_err(denied_or_failed)
+    }
+
+    fn delete(&self) -> Result<(), SavepointError> {
+        let Self { cluster, id, .. } = self;
+        let delete = || interrupt::runtime().map_err(failed)?.block_on(delete_group(cluster, id)).map_err(failed);
+        // The caller's thread may belong to a runtime.
+        thread::scope(|threads| threads.spawn(delete).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 }
 

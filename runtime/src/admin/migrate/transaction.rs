@@ -1,5 +1,6 @@
 //! Locks the group for a migration, checks that nothing is in flight, and commits the migration in one transaction.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -7,7 +8,7 @@ use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
 use super::missed_records::MissedRecords;
-use super::not_migrated;
+use super::{PartitionMigration, not_migrated, rollout};
 use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
 use crate::admin::group_lock::GroupLock;
 use crate::admin::reader::{MergingReader, REQUEST_TIMEOUT};
@@ -21,7 +22,7 @@ use crate::processor::Processor;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::admin_io::{Consumer as _, QuietContext};
-use crate::streams::checkpoint::{Layout, Recovery};
+use crate::streams::checkpoint::{CheckpointRecord, Layout, Recovery, replaced_flows};
 
 /// If this process dies, a restore waits until its transaction times out, so the timeout depends on the size.
 const MIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -43,6 +44,8 @@ pub(super) struct LockedGroup<'d> {
     driver: &'d Driver<MigrateRequest>,
     layout: Layout,
     outputs: Vec<TopicSchemas>,
+    /// The digest of the new flow.
+    flow: u32,
     lock: GroupLock,
 }
 
@@ -72,7 +75,8 @@ impl<'d> LockedGroup<'d> {
         let count = driver.partitions(&layout.inputs)?.len();
         let lock =
             block_in_place(|| GroupLock::join(&driver.config, &layout.inputs, count, driver.service.shutdown()))?;
-        let group = Self { driver, layout, outputs: processor.application.outputs(), lock };
+        let outputs = processor.application.outputs();
+        let group = Self { driver, layout, outputs, flow: processor.flow_digest(), lock };
         // This aborts the transaction of a run that was killed, for which the reads would otherwise wait.
         group.connect(MIN_TIMEOUT)?;
         Ok(group)
@@ -100,6 +104,17 @@ impl<'d> LockedGroup<'d> {
             ))),
         };
         self.driver.read(&mut unread, Phase::Comparing, check).await
+    }
+
+    /// The records that name the flows at the savepoint, whose answers are deleted after the migration.
+    pub(super) fn replaced_flows(&self, partitions: &[PartitionMigration]) -> Vec<CheckpointRecord> {
+        let mut flows = rollout::paused_flows(&self.layout.inputs, self.driver);
+        flows.remove(&self.flow);
+        if flows.is_empty() {
+            return Vec::new();
+        }
+        let changelogs: BTreeSet<_> = partitions.iter().map(|partition| partition.store.changelog).collect();
+        changelogs.into_iter().map(|changelog| replaced_flows::record(changelog, &flows)).collect()
     }
 
     /// Commits the records that `write` produces, or none of them. `write` may block.

@@ -14,6 +14,7 @@ use topology_codec::internal::savepoint::{
 use crate::admin::driver::Driver;
 use crate::admin::reader::REQUEST_TIMEOUT;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::engine::savepoint::cleanup::delete_group;
 use crate::engine::savepoint::follower::message_config;
 use crate::librdkafka::group_members;
 
@@ -29,7 +30,10 @@ pub(super) struct GroupClient<'d, O> {
 }
 
 /// The group that carries the messages.
-pub(super) struct MessageClient(StandaloneConsumer);
+pub(super) struct MessageClient {
+    client: StandaloneConsumer,
+    config: ClientConfig,
+}
 
 impl<'d, O> GroupClient<'d, O> {
     pub(super) fn connect(driver: &'d Driver<O>) -> KafkaResult<Self> {
@@ -104,13 +108,14 @@ impl<O> ProcessorGroup for GroupClient<'_, O> {
 
 impl MessageClient {
     pub(super) fn connect(config: &ClientConfig) -> KafkaResult<Self> {
-        QuietContext::consumer(&message_config(config.clone())).map(Self)
+        let config = message_config(config.clone());
+        Ok(Self { client: QuietContext::consumer(&config)?, config })
     }
 
     /// A denied search for the coordinator is reported only as an event, and the request then times out.
     fn denied_or_failed(&self, error: KafkaError) -> SavepointError {
         use RDKafkaErrorCode::{GroupAuthorizationFailed, TopicAuthorizationFailed};
-        let events = std::iter::from_fn(|| self.0.poll(POLL_TIMEOUT)?.err()).take(10);
+        let events = std::iter::from_fn(|| self.client.poll(POLL_TIMEOUT)?.err()).take(10);
         let mut codes = std::iter::once(error.clone()).chain(events).filter_map(|error| error.rdkafka_error_code());
         let is_denied = codes.any(|code| matches!(code, GroupAuthorizationFailed | TopicAuthorizationFailed));
         if is_denied { SavepointError::Denied } else { failed(error) }
@@ -119,18 +124,22 @@ impl MessageClient {
 
 impl MessageGroup for MessageClient {
     fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
-        let found = committed(&self.0, partitions).map_err(|error| self.denied_or_failed(error))?;
+        let found = committed(&self.client, partitions).map_err(|error| self.denied_or_failed(error))?;
         Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect())
     }
 
-    fn write(&self, partitions: &[Partition], metadata: &str) -> Result<(), SavepointError> {
+    fn write(&self, offsets: &BTreeMap<Partition, i64>, metadata: &str) -> Result<(), SavepointError> {
         let mut list = TopicPartitionList::new();
-        for (topic, partition) in partitions {
+        for ((topic, partition), offset) in offsets {
             let mut element = list.add_partition(topic, *partition);
-            element.set_offset(Offset::Offset(0)).map_err(failed)?;
+            element.set_offset(Offset::Offset(*offset)).map_err(failed)?;
             element.set_metadata(metadata);
         }
-        self.0.commit(&list, CommitMode::Sync).map_err(|error| self.denied_or_failed(error))
+        self.client.commit(&list, CommitMode::Sync).map_err(|error| self.denied_or_failed(error))
+    }
+
+    fn delete(&self) -> Result<(), SavepointError> {
+        delete_group(&self.config).map_err(failed)
     }
 }
 

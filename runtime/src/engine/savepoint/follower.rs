@@ -3,6 +3,7 @@
 //! A request counts only while the command renews it, so a command that dies cannot leave the processor paused.
 //! `codec::internal::savepoint` has the messages, and `watermark::sequencer::savepoint` explains where sources stop.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
@@ -14,8 +15,10 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::internal::savepoint::{self, ABANDONED_AFTER, Instruction, LEASE, Request};
 
+use super::cleanup::Cleanup;
 use super::{Presence, SavepointExchange, Statuses};
 use crate::client::config::consumer_config;
+use crate::client::log_offsets;
 use crate::client::standalone::{QuietContext, StandaloneConsumer, for_bulk_reads};
 use crate::librdkafka::partitions::offset_metadata;
 use crate::service::{Service, ServiceError, Shutdown};
@@ -62,7 +65,7 @@ struct RequestFollower {
 
 impl RequestFollower {
     fn run(&self, config: &ClientConfig) {
-        while let Err(error) = QuietContext::consumer(config).and_then(|client| self.follow(&client)) {
+        while let Err(error) = QuietContext::consumer(config).and_then(|client| self.follow(&client, config)) {
             tracing::debug!("cannot follow the requests for a savepoint: {error}");
             self.obey(Instruction::Continue);
             if !self.sleep(DENIED_INTERVAL) {
@@ -72,15 +75,26 @@ impl RequestFollower {
     }
 
     /// Runs until the service ends or access is denied.
-    fn follow(&self, client: &StandaloneConsumer) -> KafkaResult<()> {
+    fn follow(&self, client: &StandaloneConsumer, config: &ClientConfig) -> KafkaResult<()> {
         let mut lease = RequestLease::default();
-        let mut published = Statuses::new();
+        let mut answers = Answers::default();
+        let mut cleanup = Cleanup::default();
+        let mut has_answered = false;
         loop {
             while let Some(event) = client.poll(Duration::ZERO) {
                 event.map(drop).or_else(fail_if_denied)?;
             }
             match offset_metadata(client, &[(self.topic, 0)], REQUEST_TIMEOUT) {
-                Ok(mut found) => lease.observe(found.pop().flatten().unwrap_or_default()),
+                Ok(mut found) => {
+                    let metadata = found.pop().flatten().unwrap_or_default();
+                    let is_deleted = metadata.is_empty();
+                    match lease.observe(metadata) {
+                        false => cleanup.run_if_due(config),
+                        // An answer that arrives after the deletion creates the group again.
+                        true if is_deleted && !has_answered => cleanup.cancel(),
+                        true => cleanup.postpone(),
+                    }
+                }
                 Err(error) => fail_if_denied(error)?,
             }
             let instruction = lease.take_instruction();
@@ -88,11 +102,14 @@ impl RequestFollower {
             let mut changed = self.exchange.statuses().clone();
             changed.retain(|partition, status| {
                 matches!(instruction, Instruction::Pause(request) if request.round == status.round)
-                    && published.get(partition) != Some(&*status)
+                    && answers.published.get(partition) != Some(&*status)
             });
-            match publish(client, &changed, self.flow) {
-                Ok(()) => published.extend(changed),
-                Err(error) => fail_if_denied(error)?,
+            has_answered = !changed.is_empty();
+            if has_answered {
+                cleanup.postpone();
+                answers.publish(client, changed, self.flow).or_else(fail_if_denied)?;
+            } else if instruction.is_final() {
+                answers.offsets.clear();
             }
             if !self.sleep(if instruction.is_final() { IDLE_INTERVAL } else { ACTIVE_INTERVAL }) {
                 return Ok(());
@@ -152,10 +169,11 @@ struct RequestLease {
 }
 
 impl RequestLease {
-    fn observe(&mut self, metadata: String) {
+    /// Returns whether the metadata has changed.
+    fn observe(&mut self, metadata: String) -> bool {
         let instruction = Instruction::parse(&metadata);
         let duration = match &self.metadata {
-            Some(known) if *known == metadata => return,
+            Some(known) if *known == metadata => return false,
             Some(_) => LEASE,
             // A command may have left the first metadata long ago. If it still runs, joining would make it fail.
             None if instruction == Some(Instruction::Leave) => ABANDONED_AFTER,
@@ -163,6 +181,7 @@ impl RequestLease {
         };
         self.current = instruction.map(|instruction| (instruction, Instant::now() + duration));
         self.metadata = Some(metadata);
+        true
     }
 
     /// Returns a final instruction only once, because it does not apply to an instance that joins afterwards.
@@ -173,14 +192,29 @@ impl RequestLease {
     }
 }
 
-fn publish(client: &StandaloneConsumer, statuses: &Statuses, flow: u32) -> KafkaResult<()> {
-    let mut list = TopicPartitionList::new();
-    for ((topic, partition), status) in statuses {
-        let mut element = list.add_partition(topic, *partition);
-        element.set_offset(Offset::Offset(0))?;
-        element.set_metadata(status.to_metadata(flow));
+/// The answers that this instance has committed.
+#[derive(Default)]
+struct Answers {
+    published: Statuses,
+    /// The end offsets at the start of the savepoint. They matter only to lag monitors.
+    offsets: BTreeMap<(&'static str, i32), i64>,
+}
+
+impl Answers {
+    fn publish(&mut self, client: &StandaloneConsumer, statuses: Statuses, flow: u32) -> KafkaResult<()> {
+        let unknown: Vec<_> = statuses.keys().copied().filter(|id| !self.offsets.contains_key(id)).collect();
+        let ends = log_offsets::fetch(client, &unknown, Offset::End, REQUEST_TIMEOUT).unwrap_or_default();
+        self.offsets.extend(unknown.into_iter().zip(ends));
+        let mut list = TopicPartitionList::new();
+        for (id @ (topic, partition), status) in &statuses {
+            let mut element = list.add_partition(topic, *partition);
+            element.set_offset(Offset::Offset(*self.offsets.entry(*id).or_default()))?;
+            element.set_metadata(status.to_metadata(flow));
+        }
+        client.commit(&list, CommitMode::Sync)?;
+        self.published.extend(statuses);
+        Ok(())
     }
-    if statuses.is_empty() { Ok(()) } else { client.commit(&list, CommitMode::Sync) }
 }
 
 fn fail_if_denied(error: KafkaError) -> KafkaResult<()> {

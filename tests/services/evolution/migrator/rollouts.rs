@@ -22,9 +22,16 @@ use crate::process::Service;
 const SHOPS: [&str; 6] = ["ash", "beech", "cedar", "elm", "fir", "oak"];
 const AUTO_MIGRATE: (&str, &str) = ("TOPOLOGY_AUTO_MIGRATE", "on");
 const REPARTITION: &str = "till-lifetime-shops-repartition";
+const MESSAGES: &str = "till-lifetime.savepoint";
+const CHANGELOG: &str = "till-lifetime-totals-changelog";
 const ABSENT: &str = "waiting outside the group";
 const RETIRED: &str = "has stopped processing";
 const PAUSING: &str = "pausing the sources";
+const AUTHORIZER: [(&str, &str); 3] = [
+    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+    ("allow.everyone.if.no.acl.found", "true"),
+    ("group.min.session.timeout.ms", "1000"),
+];
 
 /// The old flow, and a flow with another field, which needs no consent.
 fn flows() -> [Version; 2] {
@@ -87,13 +94,27 @@ fn expect_totals(cluster: &dyn Servers, sales: usize, instances: &[Service]) {
     });
 }
 
+#[track_caller]
+fn expect_no_messages(cluster: &dyn Servers) {
+    poll::until("monitors see no offset of the savepoint's group", 60, || {
+        let found = ["till-sales", REPARTITION, CHANGELOG].map(|it| admin::committed_offset(cluster, MESSAGES, it, 0));
+        if found == [None; 3] { Ok(()) } else { Err(format!("{found:?}")) }
+    });
+}
+
+/// Adds an ACL on the group of the messages, from the codes of an operation and a permission.
+fn add_acl(cluster: &dyn Servers, operation: i8, permission: i8) {
+    // The codes stand for a group and a literal name.
+    let acl = AclCreation::default().with_resource_type(3).with_resource_pattern_type(3);
+    let acl = acl.with_operation(operation).with_permission_type(permission).with_resource_name(MESSAGES.into());
+    let acl = acl.with_principal("User:ANONYMOUS".into()).with_host("*".into());
+    let request = CreateAclsRequest::default().with_creations(vec![acl]);
+    assert_eq!(protocol::request(&cluster.servers(), 1, &request).results[0].error_code, 0);
+}
+
 /// A cluster on which the processor has only its derived ACLs in its groups and internal topics.
 fn cluster_with_acls(name: &str) -> broker::Cluster {
-    let cluster = admin::cluster_with(&[
-        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-        ("allow.everyone.if.no.acl.found", "true"),
-        ("group.min.session.timeout.ms", "1000"),
-    ]);
+    let cluster = admin::cluster_with(&AUTHORIZER);
     let project = Version(project::fixture("migrator", name));
     project.apply(&cluster);
     let manifest = project.0.join("topology.yaml");
@@ -131,6 +152,7 @@ fn roll_out([old, new]: &[Version; 2], cluster: &dyn Servers) {
             instance.wait_for(RETIRED, 1);
             instance.stop();
         }
+        expect_no_messages(cluster);
 
         // An old instance that restarts does not migrate back, and one that would drop a field needs consent.
         let waiting = start(old, cluster, "a0", &[AUTO_MIGRATE]);
@@ -175,12 +197,15 @@ pub(crate) fn the_old_instances_return_after_a_killed_migration() {
         instances
     });
     expect_totals(&cluster, sales, &instances);
+    expect_no_messages(&cluster);
 }
 
 /// Repeats the last instruction of the CLI while the new flow runs, as a further migration to that flow would.
 pub(crate) fn a_migration_retires_only_other_flows() {
     let [old, new] = flows();
-    let cluster = cluster();
+    let cluster = admin::cluster_with(&AUTHORIZER);
+    // With only Read, the messages stay.
+    add_acl(&cluster, 3, 3);
     old.apply(&cluster);
     let (first, sales) = under_traffic(&cluster, || start_two(&old, &cluster, "a", &[]));
     let lock = project::build_lock();
@@ -189,11 +214,12 @@ pub(crate) fn a_migration_retires_only_other_flows() {
     for instance in &first {
         instance.wait_for(RETIRED, 1);
     }
+    assert!(admin::committed_offset(&cluster, MESSAGES, CHANGELOG, 0) > Some(0));
 
     let second = start_two(&new, &cluster, "b", &[]);
-    let client: BaseConsumer = admin::client(&cluster, &[("group.id", "till-lifetime.savepoint")]);
+    let client: BaseConsumer = admin::client(&cluster, &[("group.id", MESSAGES)]);
     let mut list = TopicPartitionList::new();
-    list.add_partition_offset("till-lifetime-totals-changelog", 0, Offset::Offset(0)).expect("the offset is valid");
+    list.add_partition_offset(CHANGELOG, 0, Offset::Offset(0)).expect("the offset is valid");
     let retirement = client.committed_offsets(list.clone(), Duration::from_mins(1)).expect("the cluster responds");
     list.elements()[0].set_metadata("leave1=1,1");
     for (instruction, answer) in [(list, ABSENT), (retirement, "resuming the sources")] {
@@ -204,6 +230,7 @@ pub(crate) fn a_migration_retires_only_other_flows() {
     }
     send(&cluster, "till-sales", SHOPS.map(|shop| (shop, 1, 0)));
     expect_totals(&cluster, sales + 1, &second);
+    second[0].wait_for("this service needs Delete on that group", 1);
 }
 
 pub(crate) fn a_poison_record_in_a_drain_changes_nothing() {
@@ -256,12 +283,8 @@ pub(crate) fn records_in_an_abandoned_topic_prevent_a_migration() {
 pub(crate) fn a_denied_savepoint_stops_no_instance() {
     let [old, new] = versions();
     let cluster = cluster_with_acls("services-migrator-denied");
-    // The codes stand for a group, a literal name, all operations and Deny.
-    let acl = AclCreation::default().with_resource_type(3).with_resource_pattern_type(3);
-    let acl = acl.with_operation(2).with_permission_type(2).with_resource_name("till-lifetime.savepoint".into());
-    let acl = acl.with_principal("User:ANONYMOUS".into()).with_host("*".into());
-    let request = CreateAclsRequest::default().with_creations(vec![acl]);
-    assert_eq!(protocol::request(&cluster.servers(), 1, &request).results[0].error_code, 0);
+    // The codes stand for all operations and Deny.
+    add_acl(&cluster, 2, 2);
     let migrate = || new.try_admin(&cluster, "lifetime", &["migrate", "--yes"]);
     let (instances, sales) = under_traffic(&cluster, || {
         let instances = start_two(&old, &cluster, "", &[]);

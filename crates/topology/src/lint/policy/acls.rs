@@ -35,6 +35,10 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
         if !has_operation(&acl.right, &extension.acl_operations) || !is_selected(rules, &acl, &known, copies) {
             continue;
         }
+        // A processor deletes only its own savepoint group, which a rule about who may delete does not mean.
+        if is_derived && (acl.right.resource, acl.right.operation) == (Resource::Group, Operation::Delete) {
+            continue;
+        }
         for constraint in &rules.constraints {
             let Constraint::Value(property, rule) = &constraint.value else { continue };
             if (is_derived && *property != Property::Principal) || complies(&acl, property, rule) {
