@@ -79,7 +79,7 @@ pub use same::Same;
 pub use view::{Viewable, view};
 
 /// The major, minor and patch version of this crate and of the runtime. Generated code checks it at compile time.
-pub const VERSION: (u32, u32, u32) = {
+pub const RUNTIME_VERSION: (u32, u32, u32) = {
     const fn number(digits: &str) -> u32 {
         let Ok(number) = u32::from_str_radix(digits, 10) else { panic!("Cargo has validated the version") };
         number
@@ -90,6 +90,10 @@ pub const VERSION: (u32, u32, u32) = {
         number(env!("CARGO_PKG_VERSION_PATCH")),
     )
 };
+
+/// The version that the crates of release 0.3.0 check. They accept only 0.3.x, so it no longer changes; see
+/// [`RUNTIME_VERSION`].
+pub const VERSION: (u32, u32, u32) = (0, 3, 0);
 
 /// A value that has an Avro encoding.
 pub trait Encode {

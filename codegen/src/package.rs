@@ -58,7 +58,7 @@ impl Dependency {
                 features: Vec::new(),
             };
         }
-        let requirement = format!("~{}", source.version.as_deref().unwrap_or(env!("CARGO_PKG_VERSION")));
+        let requirement = format!(">={}", source.version.as_deref().unwrap_or(env!("CARGO_PKG_VERSION")));
         Self::version(&name, &requirement, &[]).with("registry", source.registry.as_deref())
     }
 

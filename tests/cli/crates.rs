@@ -100,7 +100,7 @@ fn an_external_service_gets_a_library_on_the_named_runtime() {
     let service = PRODUCER.replace("[notes]", "[notes], language: rust, external: true");
     let version = env!("CARGO_PKG_VERSION");
     generate(root, &format!("{service}runtime: {{ version: {version}, registry: acme }}\n"));
-    let dependency = format!("topology-runtime = {{ version = \"~{version}\", registry = \"acme\" }}");
+    let dependency = format!("topology-runtime = {{ version = \">={version}\", registry = \"acme\" }}");
     assert_contains(&read(root, "generated/web/Cargo.toml"), &[&dependency]);
     assert!(["services", "generated/runtime", "generated/codec"].iter().all(|path| !root.join(path).exists()));
     binary::run_with(root, &["build"], &[("CARGO", "false")]).expect_code(0);
@@ -110,10 +110,10 @@ fn an_external_service_gets_a_library_on_the_named_runtime() {
 fn compiling_with_an_incompatible_runtime_names_the_needed_version() {
     let package = "[package]\nname = 'topology-codec'\nversion = '0.2.0'\nedition = '2024'\n\
                    [features]\nchrono = []\nrust_decimal = []\nserde = []\nuuid = []\n";
-    for declaration in ["const VERSION", "pub const VERSION"] {
+    for declaration in ["const RUNTIME_VERSION", "pub const RUNTIME_VERSION"] {
         let runtime = folder(&[("Cargo.toml", package)]);
         topology_tests::project::copy(&binary::repository().join("codec/src"), &runtime.path().join("src"));
-        edit(&runtime.path().join("src/lib.rs"), "pub const VERSION", declaration);
+        edit(&runtime.path().join("src/lib.rs"), "pub const RUNTIME_VERSION", declaration);
         commit_all(runtime.path());
         git(runtime.path(), &["update-ref", "refs/tags/v0.2.0", "HEAD"]);
         let project = folder(&[]);

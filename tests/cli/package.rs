@@ -68,6 +68,11 @@ fn crates_follow_their_dependencies_and_take_them_from_the_registry() {
         for dependency in member["dependencies"].as_array().unwrap() {
             let is_ours = names.contains(&dependency["name"].as_str().unwrap());
             assert_eq!(dependency["registry"].as_str(), is_ours.then_some(index), "{dependency}");
+            let is_runtime = |package: &serde_json::Value| package["name"].as_str().unwrap().starts_with("topology-");
+            if is_runtime(dependency) {
+                let operator = if is_runtime(member) { "~" } else { ">=" };
+                assert_eq!(dependency["req"], format!("{operator}{VERSION}"), "{dependency}");
+            }
         }
     }
 }

@@ -77,17 +77,22 @@ impl<'a> Crate<'a> {
             for (key, dependency) in dependencies.iter_mut() {
                 let name = dependency.get("package").and_then(Item::as_str).unwrap_or(key.get());
                 if let Some(target) = crates.iter().find(|other| other.name == name) {
-                    *dependency = value(target.dependency(dependency));
+                    *dependency = value(target.dependency(self.role, dependency));
                 }
             }
         }
         manifest.to_string()
     }
 
-    /// A dependency on this crate, with the features of the `declared` one.
-    fn dependency(&self, declared: &Item) -> InlineTable {
-        // A service's crate embeds the schemas of its types, so it needs the events crate of its own version.
-        let operator = if self.role == Role::Runtime { "~" } else { "=" };
+    /// A dependency of a crate with the role `dependent` on this one, with the features of the `declared` one.
+    fn dependency(&self, dependent: Role, declared: &Item) -> InlineTable {
+        let operator = match (dependent, self.role) {
+            // A service's crate embeds the schemas of its types, so it needs the events crate of its own version.
+            (_, Role::Generated) => "=",
+            (Role::Generated, Role::Runtime) => ">=",
+            // The runtime's crates share internal modules.
+            (Role::Runtime, Role::Runtime) => "~",
+        };
         let mut dependency = declared.as_inline_table().cloned().unwrap_or_default();
         dependency.insert("version", format!("{operator}{}", self.version).into());
         dependency.insert("registry", self.registry.into());

@@ -6,20 +6,25 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 
-/// A constant that compiles only with the generator's minor version of the runtime, and at least its patch.
+/// A constant that compiles only with the generator's version of the runtime, or a later one.
 pub(super) fn check() -> TokenStream {
-    let [major, minor, patch] = <[u32; 3]>::from(codec::VERSION).map(Literal::u32_unsuffixed);
+    let [major, minor, patch] = <[u32; 3]>::from(codec::RUNTIME_VERSION).map(Literal::u32_unsuffixed);
     let message = format!(
-        "this crate needs topology-runtime and topology-codec {major}.{minor}.{patch} or a later {major}.{minor}.x; select \
-         that version with `runtime` in topology.yaml, and run `topology generate`"
+        "this crate needs topology-runtime and topology-codec {major}.{minor}.{patch} or later; select such a version \
+         with `runtime` in topology.yaml, and run `topology generate`"
     );
+    let [next_major, next_minor] =
+        [codec::RUNTIME_VERSION.0 + 1, codec::RUNTIME_VERSION.1 + 1].map(Literal::u32_unsuffixed);
     quote! {
         #[allow(dead_code, unused_imports, reason = "the import hides the constant, unless the runtime predates it")]
         const _: () = {
-            const VERSION: (u32, u32, u32) = (0, 0, 0);
+            const RUNTIME_VERSION: (u32, u32, u32) = (0, 0, 0);
             {
                 use ::topology_codec::*;
-                let (#major, #minor, #patch..) = VERSION else { panic!(#message) };
+                let ((#major, #minor, #patch..) | (#major, #next_minor.., _) | (#next_major.., _, _)) = RUNTIME_VERSION
+                else {
+                    panic!(#message)
+                };
             }
         };
     }

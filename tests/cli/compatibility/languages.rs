@@ -5,6 +5,7 @@
 //! incompatible change removes a line.
 
 mod mutations;
+mod packages;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -31,6 +32,11 @@ fn the_python_package_keeps_its_released_api() {
 #[test]
 fn the_java_library_keeps_its_released_api() {
     check("java", |folder| java_api(&folder.join("generated/java/src/main/java")));
+}
+
+#[test]
+fn the_packages_of_every_release_load_on_this_runtime() {
+    packages::check();
 }
 
 fn check(language: &str, api: impl Fn(&Path) -> BTreeSet<String>) {

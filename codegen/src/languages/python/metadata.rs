@@ -56,7 +56,7 @@ fn runtime(dependency: &RuntimeDependency) -> Option<Requirement<String>> {
         return Some([requirement.clone(), requirement]);
     }
     let version = dependency.version.as_ref()?;
-    Some([format!("topology-runtime~={version}"), format!("topology-runtime=={version}")])
+    Some([format!("topology-runtime>={version}"), format!("topology-runtime=={version}")])
 }
 
 #[cfg(test)]

@@ -17,8 +17,7 @@ impl<'t> Version<'t> {
 
     /// Whether a runtime of this version can run the code that version `generator` of `topology` writes.
     pub(crate) fn supports(self, generator: Self) -> bool {
-        let is_later_patch = self.numbers[..2] == generator.numbers[..2] && self.numbers >= generator.numbers;
-        self == generator || (is_later_patch && self.pre_release.is_none())
+        !generator.is_higher_than(self)
     }
 
     /// Compares by the precedence of semantic versions, in which a number in a pre-release is lower than any word.

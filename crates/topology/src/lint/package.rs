@@ -14,7 +14,7 @@ const RUNTIME_VERSION: Rule = Rule {
     code: "package::runtime-version",
     severity: Severity::Error,
     summary: "A version of the runtime that the generated code cannot use.",
-    why: "Generated code needs a runtime with the same minor version as `topology`, and at least its patch version.",
+    why: "Generated code needs a runtime with the version of `topology`, or a later one.",
     example: "runtime: { version: 0.1.0, registry: acme }\n",
     fix: PRIVATE_RUNTIME,
 };

@@ -4,13 +4,11 @@ VERSION = "0.4.0"
 
 
 def require(package: str, generator: str) -> None:
-    """Raises `ImportError` unless this runtime has the generator's minor version, and at least its patch."""
-    own = _numbers(VERSION)
-    needed = _numbers(generator)
-    if own[:2] != needed[:2] or own < needed:
+    """Raises `ImportError` if this runtime is older than the generator."""
+    if _numbers(VERSION) < _numbers(generator):
         raise ImportError(
-            f"package `{package}` needs topology-runtime {generator} or a later patch of it, but {VERSION} is installed"
-            f"\n  help: install that runtime from your own index, or generate the package with topology {VERSION}"
+            f"package `{package}` needs topology-runtime {generator} or later, but {VERSION} is installed"
+            f"\n  help: install `topology-runtime>={generator}` from your own index; it also runs older packages"
         )
 
 

@@ -58,10 +58,10 @@ fn a_pre_release_has_a_python_notation() {
 }
 
 #[test]
-fn a_runtime_supports_the_earlier_patches_of_its_minor_version() {
+fn a_runtime_supports_every_earlier_generator() {
     let supports = |runtime| Version::parse(runtime).unwrap().supports(Version::parse("0.3.2").unwrap());
-    assert_eq!(["0.3.2", "0.3.10"].map(supports), [true; 2]);
-    assert_eq!(["0.3.1", "0.3.2-rc.1", "0.2.9", "0.4.2", "1.3.2"].map(supports), [false; 5]);
+    assert_eq!(["0.3.2", "0.3.10", "0.4.0", "1.0.0"].map(supports), [true; 4]);
+    assert_eq!(["0.3.1", "0.3.2-rc.1", "0.2.9"].map(supports), [false; 3]);
 }
 
 #[test]

@@ -64,10 +64,6 @@ public final class Versions {
             }
             return minor != other.minor ? minor < other.minor : patch < other.patch;
         }
-
-        boolean satisfies(Version needed) {
-            return major == needed.major && minor == needed.minor && patch >= needed.patch;
-        }
     }
 
     private Versions() {}
@@ -76,7 +72,7 @@ public final class Versions {
      * Checks the runtime for a library that this version of {@code topology} has generated. Old dependencies cause only
      * a warning, because serializers and producers often work with them.
      *
-     * @throws ServiceException if the runtime has an incompatible version
+     * @throws ServiceException if the runtime is older than the library
      */
     public static void require(String library, String version) {
         checkRuntime(library, version, loadedRuntime());
@@ -113,13 +109,13 @@ public final class Versions {
 
     static void checkRuntime(String library, String needed, String loaded) {
         Version version = Version.parse(loaded);
-        if (version == null || !version.satisfies(Version.parse(needed))) {
+        if (version == null || version.isBefore(Version.parse(needed))) {
             CodeSource source = Topic.class.getProtectionDomain().getCodeSource();
             throw new ServiceException("library `" + library + "` needs topology-runtime " + needed
-                    + " or a later patch release, but the class path has " + loaded
+                    + " or later, but the class path has " + loaded
                     + (source == null ? "" : ", from " + source.getLocation())
-                    + "\n  help: generate all libraries of this application with one version of `topology`, and use "
-                    + "the runtime of that version");
+                    + "\n  help: make topology:topology-runtime:" + needed + " the first dependency of the application; "
+                    + "it also runs older libraries");
         }
     }
 

@@ -58,10 +58,10 @@ class VersionsTest {
     }
 
     @Test
-    void aLibraryNeedsItsMinorVersionAndAtLeastItsPatch() {
+    void aLibraryAcceptsEveryLaterRuntime() {
         Versions.require("shop", Versions.RUNTIME);
-        Versions.checkRuntime("shop", "0.3.2", "0.3.10");
-        for (String loaded : List.of("0.3.1", "0.2.9", "0.4.2", "1.3.2")) {
+        List.of("0.3.10", "0.4.0", "1.0.0").forEach(loaded -> Versions.checkRuntime("shop", "0.3.2", loaded));
+        for (String loaded : List.of("0.3.1", "0.2.9")) {
             String error = assertThrows(ServiceException.class, () -> Versions.checkRuntime("shop", "0.3.2", loaded))
                     .getMessage();
             assertTrue(error.contains("`shop` needs topology-runtime 0.3.2") && error.contains(loaded), error);
