@@ -401,6 +401,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_oversized_dead_letter_loses_only_its_value,
     }
     remedies as "remedies::" {
+        a_longer_window_needs_no_confirmation_if_no_result_has_its_records,
+        new_rows_after_a_compaction_need_no_confirmation,
+        a_removed_stage_needs_confirmation_only_if_it_holds_results,
         a_compacted_table_needs_confirmation_only_if_rows_differ,
         a_changed_final_window_needs_confirmation_only_if_results_are_wrong,
         a_loss_that_arises_after_the_comparison_prevents_the_swap,

@@ -122,6 +122,31 @@ pub(crate) fn a_changed_final_window_needs_confirmation_only_if_results_are_wron
     shop.process("24", &[48], 7);
 }
 
+pub(crate) fn a_longer_window_needs_no_confirmation_if_no_result_has_its_records() {
+    let shop = Shop::with_prices();
+    shop.process("1", &[-1, 2], 1);
+    assert!(!shop.replay("24", "", 0).contains("warning:"));
+    shop.process("24", &[24], 2);
+}
+
+pub(crate) fn new_rows_after_a_compaction_need_no_confirmation() {
+    let shop = Shop::with_prices();
+    shop.write("prices", &[2]);
+    shop.compact_prices();
+    shop.write("orders", &[1, 3]);
+    binary::assert_contains(&shop.replay("24", "", 0), &[COMPACTED, "replaced"]);
+}
+
+pub(crate) fn a_removed_stage_needs_confirmation_only_if_it_holds_results() {
+    let shop = Shop::with_prices();
+    shop.process("24", &[], 0);
+    assert!(!shop.replay("24 eager", "", 0).contains("warning:"));
+
+    let shop = Shop::with_prices();
+    shop.process("24", &[1], 0);
+    binary::assert_contains(&shop.replay("24 eager", "", 3), &["held back would never reach topic `sums`", "--yes"]);
+}
+
 pub(crate) fn a_loss_that_arises_after_the_comparison_prevents_the_swap() {
     let shop = Shop::with_prices();
     shop.write("orders", &[0]);

@@ -11,7 +11,7 @@
 //! * [`swap`]: replaces the stored rows; [`in_flight`]: records that are still in repartition topics.
 //! * [`placement`]: rejects records that were written before partitions were added to their topic.
 //! * [`identities`]: records that the current flow built the state.
-//! * [`losses`]: what a swap would lose or repeat, through [`lookups`] and [`final_windows`].
+//! * [`losses`]: what a swap would lose or repeat, through [`lookups`], [`final_windows`] and [`other_topics`].
 //! * [`backfill`]: limits a replay to some stores, or to some of their [`fields`].
 
 mod flow;
@@ -29,6 +29,7 @@ mod identities;
 mod losses;
 mod lookups;
 mod final_windows;
+mod other_topics;
 pub(super) mod backfill;
 mod fields;
 
@@ -229,7 +230,7 @@ impl<'d> Replay<'d> {
             let total: Difference = differences.iter().map(|(_, difference)| *difference).sum();
             // Rows never stop moving under traffic, and two rounds show which differences remain.
             if total.moving == 0 || is_last || (has_waited && round > 1) {
-                self.report(&differences)?;
+                self.report(&differences).await?;
                 return Ok(total);
             }
             self.rows.next_round();
@@ -237,13 +238,13 @@ impl<'d> Replay<'d> {
         }
     }
 
-    fn report(&mut self, differences: &[(&'static str, Difference)]) -> Result<(), ServiceError> {
+    async fn report(&mut self, differences: &[(&'static str, Difference)]) -> Result<(), ServiceError> {
         let topics = differences.iter().map(|(topic, difference)| difference.to_message(topic)).collect();
         let refusals = self.identities.refusals(|_| true).into_iter().chain(self.stranded.clone()).collect();
         let output = ReplayOutput::Compared { topics, skipped: self.flow.skipped };
         let message = CheckedMessage {
             message: ReplayMessage { output, refusals },
-            losses: self.losses(differences)?,
+            losses: Box::pin(self.losses(differences)).await?,
             risks: self.risks(differences),
             downstream: self.loss_check.downstream(differences),
             is_deployed: self.backfill.as_ref().map(|_| self.identities.are_deployed(|topic| self.rows.has(topic))),

@@ -6,7 +6,7 @@ use runtime::{HandlerError, Output, Processor, ServiceInfo, Topic};
 use serde_json::json;
 
 pub(crate) const ROLE: &str = "windowed spend";
-/// The variable with the size of the windows, in hours.
+/// The variable with the size of the windows, in hours. If ` eager` follows, they declare no pending results.
 pub(super) const HOURS: &str = "STAND_IN_HOURS";
 pub(super) const PRICES_CHANGELOG: &str = "shop-summary-prices-changelog";
 pub(super) const SUMS_CHANGELOG: &str = "shop-summary-sums-changelog";
@@ -63,13 +63,16 @@ pub(crate) fn processor(info: ServiceInfo) -> Processor {
         .part(part.watermark(watermark))
         .replay_scope(&[], &[])
         .table_lookups(&[("prices", Some(PRICES_CHANGELOG), SUMS_CHANGELOG)])
-        .holds_back(&[("sums", "a final window (stage `sums`)")])
+        .holds_back(if hours().ends_with("eager") { &[] } else { &[("sums", "a final window (stage `sums`)")] })
         .sink(SUMS)
 }
 
+fn hours() -> String {
+    std::env::var(HOURS).expect("the test has set the size")
+}
+
 fn size() -> i64 {
-    super::HOUR
-        * std::env::var(HOURS).ok().and_then(|hours| hours.parse::<i64>().ok()).expect("the test has set the size")
+    super::HOUR * hours().trim_end_matches(" eager").parse::<i64>().expect("the size is a number")
 }
 
 fn close(_: i64, spend: &mut Spend, output: &mut Output) -> Result<bool, HandlerError> {

@@ -64,15 +64,22 @@ pub fn stores_downstream(topology: &Topology, topic: &str) -> BTreeSet<(String, 
     stores
 }
 
-/// Whether a stage has the same state after it has got a record twice.
+/// Whether a stage accumulates nothing from records that it gets again, in their original order.
 fn ignores_repeats(operation: &Operation) -> bool {
-    let Operation::Aggregate(aggregate) = operation else { return false };
-    aggregate.results.iter().all(|(_, outcome)| match outcome {
-        Outcome::Function { function, .. } => {
-            matches!(function, Function::Min | Function::Max | Function::CountDistinct)
-        }
+    let is_idempotent = |outcome: &Outcome| match outcome {
+        Outcome::Function { function, ranking, .. } => match function {
+            Function::Min | Function::Max | Function::First | Function::Last | Function::CountDistinct => true,
+            Function::MinBy | Function::MaxBy => ranking.as_ref().is_some_and(|ranking| ranking.limit.is_none()),
+            Function::Count | Function::Sum | Function::Average | Function::Collect | Function::Fold => false,
+        },
         Outcome::Shared(_) => true,
-    })
+    };
+    match operation {
+        Operation::Aggregate(aggregate) => aggregate.results.iter().all(|(_, outcome)| is_idempotent(outcome)),
+        // These only drop or delay records.
+        Operation::Dedupe { .. } | Operation::Suppress { .. } | Operation::Join(Join { within: None, .. }) => true,
+        _ => false,
+    }
 }
 
 /// For each stage, the tables on whose earlier rows it depends, and whether a join has looked those up by key.
@@ -112,6 +119,29 @@ fn reads_earlier_rows(processor: &Processor, id: StageId, modes: &[ChangelogMode
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_stage_that_accumulates_counts_repeats() {
+        let manifest = "\
+topology: shop
+version: 1
+topics:
+  sales: { key: string, value: long }
+processors:
+  report:
+    flow:
+      sales:  { source: sales }
+      first:  { from: sales, aggregate: first(event), into: long }
+      last:   { from: sales, aggregate: last(event), into: long }
+      best:   { from: sales, aggregate: 'max_by(event, event)', into: long }
+      calm:   { from: sales, suppress: 1m }
+      unique: { from: sales, dedupe: 1h }
+      count:  { from: unique, aggregate: count(), into: long }
+";
+        let read = |_: &str| Err(std::io::Error::other("there are no other files"));
+        let topology = crate::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+        assert_eq!(stores_downstream(&topology, "sales"), BTreeSet::from([("report".to_owned(), "count".to_owned())]));
+    }
 
     #[test]
     fn only_a_stream_depends_on_the_earlier_rows_of_a_table() {

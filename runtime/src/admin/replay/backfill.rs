@@ -45,7 +45,7 @@ pub(in crate::admin) async fn run(
         replay.check_kept_state()?;
     }
     replay.check_shared_sources()?;
-    let difference = replay.report_backfill()?;
+    let difference = replay.report_backfill().await?;
     if request.swap { replay.swap(difference).await } else { Ok(()) }
 }
 
@@ -65,7 +65,7 @@ impl Replay<'_> {
         Ok(())
     }
 
-    fn report_backfill(&mut self) -> Result<Difference, ServiceError> {
+    async fn report_backfill(&mut self) -> Result<Difference, ServiceError> {
         let fields = self.backfill.as_ref().and_then(|backfill| backfill.fields.as_ref());
         let differences = block_in_place(|| {
             let rows = (&mut self.rows, &mut self.schemas, &self.identities);
@@ -74,7 +74,7 @@ impl Replay<'_> {
             rows.next_round();
             rows.differences().map_err(|cause| spill_error(&cause))
         })?;
-        self.report(&differences)?;
+        self.report(&differences).await?;
         Ok(differences.iter().map(|(_, difference)| *difference).sum())
     }
 

@@ -19,7 +19,7 @@ const EMIT: &str = "its `emit`";
 pub(super) struct ChangedWindow {
     pub(super) stage: String,
     /// Whether both windows are tumbling or hopping. Otherwise every open window counts as affected.
-    is_regular: bool,
+    pub(super) is_regular: bool,
 }
 
 /// The number of open results in each partition, by the start of their window. The start is `None` if it is unknown.
@@ -76,8 +76,10 @@ impl OpenWindows {
     }
 
     /// The number of open results of the new flow that can have records of a window that the old flow has closed.
-    pub(super) fn repeated(&self) -> u64 {
-        starting_before(&self.rebuilt, &self.stored).map(|(_, count)| count).sum()
+    /// `latest_emitted` is the time of the latest record in such a window.
+    pub(super) fn repeated(&self, latest_emitted: i64) -> u64 {
+        let results = starting_before(&self.rebuilt, &self.stored);
+        results.filter(|(start, _)| *start <= Some(latest_emitted)).map(|(_, count)| count).sum()
     }
 }
 

@@ -46,20 +46,25 @@ impl Lookups {
         }
     }
 
-    /// A warning for each chosen table that lacks records, and on which differing rows depend.
+    /// A warning for each chosen table that lacks records, and on which differing rows depend. `is_chosen` also learns
+    /// whether any of those rows replaces a stored one.
     pub(super) fn losses(
         &self,
         sources: &MergingReader,
         flow: &mut Flow,
         differences: &[(&'static str, Difference)],
-        is_chosen: impl Fn(&'static str) -> bool,
+        is_chosen: impl Fn(&'static str, bool) -> bool,
     ) -> Vec<String> {
         let loss = |(table, store): (&'static str, Option<&'static str>)| {
-            let rows: Vec<String> = differences
+            let differing = differences
                 .iter()
-                .filter(|(topic, rows)| rows.differing_rows() > 0 && self.dependents.contains(&(table, store, *topic)))
-                .map(|(topic, rows)| format!("{} of `{topic}`", counted(rows.differing_rows(), "row")))
-                .collect();
+                .filter(|(topic, rows)| rows.differing_rows() > 0 && self.dependents.contains(&(table, store, *topic)));
+            if !is_chosen(table, differing.clone().any(|(_, rows)| rows.differing_rows() > rows.added)) {
+                return None;
+            }
+            let describe =
+                |(topic, rows): &(_, Difference)| format!("{} of `{topic}`", counted(rows.differing_rows(), "row"));
+            let rows: Vec<String> = differing.map(describe).collect();
             let cause = match store.map(|store| flow.missed_lookups(store)) {
                 Some(0) => return None,
                 Some(count) => format!("{} found no row in", counted(count, "lookup")),
@@ -73,7 +78,7 @@ impl Lookups {
             })
         };
         let tables: BTreeSet<_> = self.dependents.iter().map(|(table, store, _)| (*table, *store)).collect();
-        tables.into_iter().filter(|(table, _)| is_chosen(table)).filter_map(loss).collect()
+        tables.into_iter().filter_map(loss).collect()
     }
 
     /// Whether transactions can explain all gaps of a table: they are single offsets in partitions that end with a marker.

@@ -7,6 +7,7 @@ use topology_codec::flow_record::CHANGELOG_SUFFIX;
 use topology_codec::offset_metadata::PendingResults;
 
 use super::diff::Difference;
+use super::other_topics::OtherTopics;
 use super::{Replay, spill_error};
 use crate::admin::driver::{blocking, error};
 use crate::schema::prefix;
@@ -32,6 +33,9 @@ pub(super) struct LossCheck {
     downstream_stores: BTreeSet<(String, String)>,
     /// Whether the comparison has reported lost or repeated results of a window.
     has_reported_windows: bool,
+    /// The losses of removed stages that it has reported.
+    reported_stages: BTreeSet<String>,
+    other_topics: OtherTopics,
     has_losses: bool,
 }
 
@@ -43,6 +47,8 @@ impl LossCheck {
             pending: layout.pending.clone(),
             downstream_stores: stores.unwrap_or_default(),
             has_reported_windows: false,
+            reported_stages: BTreeSet::new(),
+            other_topics: OtherTopics::default(),
             has_losses: false,
         }
     }
@@ -72,12 +78,18 @@ impl LossCheck {
 
 impl Replay<'_> {
     /// The results that a swap would now lose, repeat or make wrong.
-    pub(super) fn losses(&mut self, differences: &[(&'static str, Difference)]) -> Result<Vec<String>, ServiceError> {
-        let windows = self.window_losses()?;
+    pub(super) async fn losses(
+        &mut self,
+        differences: &[(&'static str, Difference)],
+    ) -> Result<Vec<String>, ServiceError> {
+        let windows = self.window_losses().await?;
         self.loss_check.has_reported_windows = !windows.is_empty();
-        let needs_consent = |table| self.backfill.is_some() || !self.lookups.may_be_complete(table, &self.sources);
+        self.loss_check.reported_stages = self.removed_stages().await;
+        let needs_consent = |table, replaces| {
+            self.backfill.is_some() || (replaces && !self.lookups.may_be_complete(table, &self.sources))
+        };
         let mut losses = self.lookups.losses(&self.sources, &mut self.flow, differences, needs_consent);
-        losses.extend(windows.into_iter().chain(self.removed_stages()));
+        losses.extend(windows.into_iter().chain(self.loss_check.reported_stages.iter().cloned()));
         if self.flow.skip_failed && self.flow.skipped > 0 {
             losses.push(format!("the rebuilt state lacks {}", counted(self.flow.skipped, "failed record")));
         }
@@ -90,7 +102,7 @@ impl Replay<'_> {
         if self.backfill.is_some() {
             return Vec::new();
         }
-        let is_uncertain = |table| self.lookups.may_be_complete(table, &self.sources);
+        let is_uncertain = |table, replaces: bool| !replaces || self.lookups.may_be_complete(table, &self.sources);
         let mut risks = self.lookups.losses(&self.sources, &mut self.flow, differences, is_uncertain);
         for (sink, holder) in self.loss_check.pending.holders.iter().filter(|(sink, _)| !self.rows.has(sink)) {
             let stage = ["stage `", "a stream-stream join (stage `"].iter().find_map(|kind| holder.strip_prefix(*kind));
@@ -108,24 +120,29 @@ impl Replay<'_> {
         risks
     }
 
-    /// Fails if a window has closed since the comparison, and the swap would now cause a loss that was not accepted.
-    pub(super) fn check_new_losses(&mut self) -> Result<(), ServiceError> {
-        if self.loss_check.consent == Consent::Given || self.loss_check.has_reported_windows {
+    /// Fails if the records since the comparison would make the swap cause a loss that was not accepted.
+    pub(super) async fn check_new_losses(&mut self) -> Result<(), ServiceError> {
+        if self.loss_check.consent == Consent::Given {
             return Ok(());
         }
-        let losses = self.window_losses()?;
+        let mut losses = if self.loss_check.has_reported_windows { Vec::new() } else { self.window_losses().await? };
+        losses.extend(self.removed_stages().await.difference(&self.loss_check.reported_stages).cloned());
         if losses.is_empty() {
             return Ok(());
         }
         Err(error(losses.join("; "), "pass `--yes` to rebuild the state anyway; nothing was changed"))
     }
 
-    fn window_losses(&mut self) -> Result<Vec<String>, ServiceError> {
+    async fn window_losses(&mut self) -> Result<Vec<String>, ServiceError> {
         let mut losses = Vec::new();
         let changed = self.identities.changed_windows();
         let mut unchanged = self.identities.final_windows();
         unchanged.retain(|changelog, _| self.backfill.is_some() && !changed.contains_key(changelog));
         for (&changelog, window) in changed.iter().chain(&unchanged) {
+            // Sessions and sliding windows have no common starts that could be compared.
+            if !window.is_regular && !self.differs(changelog)? {
+                continue;
+            }
             let open = block_in_place(|| window.open_windows(changelog, &mut self.rows));
             let open = open.map_err(|cause| spill_error(&cause))?;
             let is_changed = changed.contains_key(changelog);
@@ -143,8 +160,12 @@ impl Replay<'_> {
                     let results = counted(lost, "pending result");
                     losses.push(format!("{cause}: records of up to {results} would never reach `{sink}`"));
                 }
-                if may_repeat && open.repeated() > 0 && self.was_written(sink)? {
-                    let results = counted(open.repeated(), "new result");
+                if !may_repeat || open.repeated(i64::MAX) == 0 || !self.was_written(sink)? {
+                    continue;
+                }
+                let latest = self.loss_check.other_topics.latest_time(sink, self.driver).await;
+                if let Some(repeated) = latest.map(|time| open.repeated(time)).filter(|count| *count > 0) {
+                    let results = counted(repeated, "new result");
                     losses
                         .push(format!("{cause}: up to {results} would repeat records that `{sink}` already includes"));
                 }
@@ -153,12 +174,27 @@ impl Replay<'_> {
         Ok(losses)
     }
 
-    /// The removed stages that held back results for a topic that the replay does not rewrite. Their changelogs are no
-    /// longer part of the flow, so the results are not counted.
-    fn removed_stages(&self) -> BTreeSet<String> {
+    fn differs(&mut self, changelog: &str) -> Result<bool, ServiceError> {
+        let differences = block_in_place(|| self.rows.differences()).map_err(|cause| spill_error(&cause))?;
+        Ok(differences.iter().all(|(topic, rows)| *topic != changelog || rows.differing_rows() > 0))
+    }
+
+    /// The removed stages that may still hold back results for a topic that the replay does not rewrite.
+    async fn removed_stages(&mut self) -> BTreeSet<String> {
         let mut pending = self.loss_check.pending.clone();
         pending.outputs.retain(|topic| !self.rows.has(topic));
-        self.recovered.iter().flat_map(|offset| pending.held_back(&offset.metadata)).collect()
+        let mut losses: BTreeSet<String> =
+            self.recovered.iter().flat_map(|offset| pending.held_back(&offset.metadata)).collect();
+        for loss in losses.clone() {
+            let Some((stage, _)) = loss.split_once("stage `").and_then(|(_, rest)| rest.split_once('`')) else {
+                continue;
+            };
+            let changelog = format!("{}-{stage}{CHANGELOG_SUFFIX}", self.driver.group);
+            if self.loss_check.other_topics.is_empty(&changelog, self.driver).await {
+                losses.remove(&loss);
+            }
+        }
+        losses
     }
 
     fn was_written(&self, topic: &str) -> Result<bool, ServiceError> {

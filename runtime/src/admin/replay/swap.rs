@@ -64,7 +64,7 @@ impl Replay<'_> {
             self.check_in_flight().await?;
         }
         self.process_last_records().await?;
-        self.check_new_losses()?;
+        Box::pin(self.check_new_losses()).await?;
         if self.backfill.is_some() {
             self.finish_backfill().await?;
         }
