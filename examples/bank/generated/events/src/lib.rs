@@ -49,12 +49,12 @@ pub use crate::one_of::AccountEventsView;
     reason = "the import hides the constant, unless the runtime predates it"
 )]
 const _: () = {
-    const VERSION: (u32, u32, u32) = (0, 0, 0);
+    const RUNTIME_VERSION: (u32, u32, u32) = (0, 0, 0);
     {
         use ::topology_codec::*;
-        let (0, 3, 0..) = VERSION else {
+        let ((0, 4, 0..) | (0, 5.., _) | (1.., _, _)) = RUNTIME_VERSION else {
             panic!(
-                "this crate needs topology-runtime and topology-codec 0.3.0 or a later 0.3.x; select that version with `runtime` in topology.yaml, and run `topology generate`"
+                "this crate needs topology-runtime and topology-codec 0.4.0 or later; select such a version with `runtime` in topology.yaml, and run `topology generate`"
             )
         };
     }

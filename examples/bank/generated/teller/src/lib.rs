@@ -106,11 +106,11 @@ impl Teller {
         self.producer.ask(&topics::ACCOUNT_COMMANDS, id, &command.into())
     }
 
-    /// Waits until the brokers have acknowledged every queued record.
+    /// Waits until the brokers have acknowledged the records that were queued before the call.
     ///
     /// # Errors
     ///
-    /// Fails if a queued record could not be delivered and no earlier call has reported it.
+    /// Fails if a record that this task has queued was not written, or another that no flush has reported.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
