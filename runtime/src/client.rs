@@ -1,6 +1,7 @@
 //! Kafka clients: their configuration, and the producer.
 //!
 //! * [`config`]: the librdkafka properties of every client, and waiting for topics.
+//! * [`decompression`]: reports a batch that cannot be decompressed.
 //! * [`log_offsets`]: the start and end offsets of many partitions.
 //! * [`prefetch`]: the memory budget of all consumers.
 //! * [`producer`]: sends records and tracks their acknowledgements.
@@ -8,6 +9,7 @@
 //! * [`standalone`]: a consumer outside any group.
 
 pub(crate) mod config;
+pub(crate) mod decompression;
 pub(crate) mod log_offsets;
 pub(crate) mod prefetch;
 pub(crate) mod producer;

@@ -40,7 +40,7 @@ pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
 pub(crate) use gauge::{FetchLimit, QueueGauge, QueueReading};
-pub(crate) use group_members::group_members;
+pub(crate) use group_members::{describe_group, group_members};
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;
 pub(crate) use memory::{return_large_blocks, share_arenas, wait_for_clients};
@@ -51,3 +51,12 @@ pub(crate) use report::{Receipt, Report, Reports};
 pub(crate) use topic_ids::{NO_TOPIC_ID, TopicId, TopicIds};
 pub(crate) use transactions::GroupMetadata;
 pub(crate) use write::{Refused, Writer, WriterContext};
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_pinned_version_is_the_one_whose_internals_were_read() {
+        let help = "read `fetch.rs`, `gauge.rs` and `headers.rs` against the new source, then update this test";
+        assert_eq!(rdkafka::util::get_rdkafka_version().1, "2.16.0", "{help}");
+    }
+}

@@ -6,6 +6,7 @@
 mod subject;
 mod system;
 mod relay;
+mod tampering;
 
 mod batches;
 #[cfg(feature = "tls")]
@@ -13,11 +14,13 @@ pub(crate) mod credentials;
 mod delivery;
 mod distance;
 mod failures;
+mod flushes;
 mod metrics;
 mod offsets;
 mod outages;
 mod prefetching;
 mod shutdown;
+mod stalls;
 
 use std::panic::UnwindSafe;
 
@@ -43,6 +46,7 @@ const SCENARIOS: &[Scenario] = scenarios! {
     distance::distant_brokers_get_a_refused_first_batch_before_the_second,
     failures::failures_are_retried_dead_lettered_and_counted,
     failures::stops_name_their_record_and_a_remedy_that_works,
+    flushes::flushes_fail_for_every_caller_whose_record_is_lost,
     offsets::gaps_are_reported_and_an_emptied_partition_has_none,
     offsets::groups_of_other_clients_are_taken_over,
     offsets::markers_and_aborted_records_are_no_gap,
@@ -54,6 +58,10 @@ const SCENARIOS: &[Scenario] = scenarios! {
     prefetching::prefetching_is_bounded_and_keeps_the_order,
     shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,
     shutdown::stuck_handlers_are_reported_and_do_not_block_a_shutdown,
+    stalls::stalls_of_output_and_decompression_name_their_cause,
+    stalls::stalls_without_an_owner_end_with_a_rebalance,
+    stalls::lasting_stalls_restart_nothing_that_a_restart_cannot_help,
+    stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
 };
 
 /// The name and the function of a test for each scenario and subject.

@@ -327,6 +327,7 @@ async fn lose_records(producer: &Producer) -> Result<(), HandlerError> {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     println!("the next call said so");
+    println!("second flush: {:?}", producer.flush().await);
     producer.flush().await?;
     Ok(queue(&large).await?)
 }

@@ -32,8 +32,16 @@ pub(crate) fn a_queued_record_that_is_lost_is_reported() {
     for expected in [
         "flush: Err(Lost { records: 1, first: Refused",
         "the next call said so",
-        "error: 1 queued record was not written",
+        "second flush: Err(Lost { records: 1, first: Refused",
+        "ERROR 3 queued records were not written in total",
+        "error: 3 queued records were not written",
     ] {
         assert!(log.contains(expected), "{expected}: {log}");
     }
+
+    let variables = [("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none"), ("TOPOLOGY_LOG_FORMAT", "json")];
+    let mut service = Service::start("losing", &cluster, &variables);
+    assert_eq!(service.wait_exit(), 1);
+    let log = service.output();
+    assert_eq!(log.matches(r#""level":"ERROR","message":"3 queued records were not written"#).count(), 2, "{log}");
 }

@@ -88,11 +88,11 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             #(#methods)*
             #(#command_methods)*
 
-            /// Waits until the brokers have acknowledged every queued record.
+            /// Waits until the brokers have acknowledged the records that were queued before the call.
             ///
             /// # Errors
             ///
-            /// Fails if a queued record could not be delivered and no earlier call has reported it.
+            /// Fails if a record that this task has queued was not written, or another that no flush has reported.
             pub async fn flush(&self) -> Result<(), SendError> {
                 self.producer.flush().await
             }

@@ -115,13 +115,13 @@ impl History {
             })
         });
         written.map_err(ServiceError::Lost)?;
-        writer.producer.flush().await.map_err(ServiceError::Lost)?;
+        block_in_place(|| writer.producer.flush_blocking()).map_err(ServiceError::Lost)?;
         // Checkpoints declare the state complete, so they are written after it.
         let checkpoints = self.checkpoints()?;
         let written =
             block_in_place(|| schemas.end_rewrite(&writer).and_then(|()| writer.write_checkpoints(&checkpoints)));
         written.map_err(ServiceError::Lost)?;
-        writer.producer.flush().await.map_err(ServiceError::Lost)?;
+        block_in_place(|| writer.producer.flush_blocking()).map_err(ServiceError::Lost)?;
         self.driver.send(&HistoryOutput::Totals { events, aggregates: states.len() as u64, differ: None })
     }
 

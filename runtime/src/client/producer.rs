@@ -6,7 +6,8 @@
 //!
 //! * `queueing`: the future that enqueues a record.
 //! * `delivery`: the result of sending a record.
-//! * `acks`, `lost`: the acknowledgements and failures of records that are not awaited individually.
+//! * `flush`, `queued`, `lost`: flushing, what a flush waits for, and which calls report a failure.
+//! * `acks`: the acknowledgements of a task's output. `ack_watch` reports those that are overdue.
 //! * `buffer`: holds the records of a transaction until it is written.
 //! * `limits`: predicts which records a topic rejects. `probe` asks the broker.
 //! * `packing`, `format_gate`: which topics and partitions get packs of many records.
@@ -19,6 +20,7 @@
 //! * `target`: the destination of records, which is a cluster or a test's in-memory sink.
 //! * `client`: the librdkafka client, its callbacks, and the resending of rejected batches.
 
+mod ack_watch;
 pub(crate) mod acks;
 pub(crate) mod atomic;
 pub(crate) mod broadcast;
@@ -28,12 +30,14 @@ pub(crate) mod delivery;
 mod gate;
 pub(crate) mod limits;
 mod lost;
+mod flush;
 pub(crate) mod format_gate;
 pub(crate) mod packing;
 mod partitioner;
 mod pipeline;
 pub(crate) mod probe;
 mod progress;
+mod queued;
 mod queueing;
 #[cfg(feature = "opentelemetry")]
 mod spans;
@@ -46,7 +50,6 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
-use std::time::Duration;
 
 use auth::kafka::ClientConfig;
 use futures_core::Stream;
@@ -75,9 +78,6 @@ pub(crate) use buffer::RecordBuffer;
 pub use delivery::Delivery;
 pub use queueing::{Payload, Queueing};
 
-/// How long one flush call blocks its thread.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
-
 /// The maximum size of a single-record batch, excluding the record's key, value and headers.
 const BATCH_OVERHEAD: usize = 128;
 
@@ -105,6 +105,8 @@ pub(crate) struct Shared {
     pub(crate) is_transactional: bool,
     /// Whether the last flush has begun.
     is_closed: AtomicBool,
+    /// Held by the one thread that flushes the client on behalf of all waiting flushes.
+    flusher: Arc<tokio::sync::Mutex<()>>,
     /// Clients that higher layers attach, such as those that send commands.
     extensions: Vec<Extension>,
     /// `None` if records are not traced.
@@ -145,7 +147,7 @@ impl Producer {
     /// Simulates the failed delivery of a record.
     #[cfg(test)]
     pub(crate) fn lose(&self, topic: &str) {
-        self.shared.client.lost().add(SendError::Closed { topic: topic.to_owned() });
+        self.shared.client.lost().add(None, SendError::Closed { topic: topic.to_owned() });
     }
 
     /// Records that the simulation has written a partition up to this offset.
@@ -166,6 +168,7 @@ impl Producer {
             max_message_bytes,
             is_transactional,
             is_closed: AtomicBool::new(false),
+            flusher: Arc::default(),
             extensions: Vec::new(),
             #[cfg(feature = "opentelemetry")]
             tracer: None,
@@ -239,23 +242,6 @@ impl Producer {
             self.queue(topic, Payload::Given(key), Payload::Given(value)).await?;
         }
         Ok(())
-    }
-
-    /// Waits until all queued records are acknowledged, or until the first error.
-    ///
-    /// # Errors
-    ///
-    /// Fails if queued records could not be delivered and no earlier call has reported it.
-    pub async fn flush(&self) -> Result<(), SendError> {
-        loop {
-            let shared = Arc::clone(&self.shared);
-            let is_empty = tokio::task::spawn_blocking(move || shared.client.flush(FLUSH_TIMEOUT).is_ok()).await;
-            self.report_lost()?;
-            // The blocking task fails only when Tokio shuts down, and the service then makes a final flush anyway.
-            if is_empty.unwrap_or(true) {
-                return Ok(());
-            }
-        }
     }
 
     /// Sends one record and resolves when all in-sync replicas have it.
@@ -371,13 +357,20 @@ impl Producer {
         record: &Outgoing<'_>,
         receipt: Receipt<Ticket>,
     ) -> Result<Result<(), Receipt<Ticket>>, SendError> {
-        self.check_open(record.topic)?;
-        match self.shared.client.write(record, receipt) {
-            // A record that races with `close` may have missed the last flush.
-            Ok(()) => self.check_open(record.topic).map(Ok),
-            Err(Refused { code: RDKafkaErrorCode::QueueFull, receipt }) => Ok(Err(receipt)),
-            Err(Refused { code, .. }) => Err(self.shared.client.immediate_error(record.topic, code)),
+        let client = &self.shared.client;
+        let (outcome, receipt) = match self.check_open(record.topic) {
+            Err(closed) => (Err(closed), receipt),
+            Ok(()) => match client.write(record, receipt) {
+                // A record that races with `close` may have missed the last flush.
+                Ok(()) => return self.check_open(record.topic).map(Ok),
+                Err(Refused { code: RDKafkaErrorCode::QueueFull, receipt }) => (Ok(()), receipt),
+                Err(Refused { code, receipt }) => (Err(client.immediate_error(record.topic, code)), receipt),
+            },
+        };
+        if let Receipt::Queued(number) = receipt {
+            client.queued().withdraw(number);
         }
+        outcome.map(|()| Err(receipt))
     }
 
     /// Refuses all further records, because nothing would flush them.
@@ -391,21 +384,6 @@ impl Producer {
 
     fn closed(&self, topic: usize) -> SendError {
         SendError::Closed { topic: self.shared.topics[topic].topic.to_owned() }
-    }
-
-    /// Reports the delivery failures of queued records. Each failure is reported once.
-    pub(crate) fn report_lost(&self) -> Result<(), SendError> {
-        match self.shared.client.lost().take() {
-            None => Ok(()),
-            Some((records, first)) => Err(SendError::Lost { records, first: Box::new(first) }),
-        }
-    }
-
-    /// Waits until all sent records are acknowledged or have failed, for at most `deadline`. Blocks.
-    pub(crate) fn finish(&self, deadline: Duration) -> Result<(), ServiceError> {
-        // Purge after a timeout, or an application that keeps the client alive could deliver records reported as lost.
-        self.shared.client.flush(deadline).inspect_err(|_| self.shared.client.purge())?;
-        self.report_lost().map_err(ServiceError::Lost)
     }
 
     /// Waits until all of this producer's topics exist.

@@ -12,6 +12,7 @@ mod co_partitioning;
 mod fetch_watch;
 pub(crate) mod handle;
 mod member;
+mod owner_watch;
 mod positions;
 mod purge;
 pub(crate) mod recreated;

@@ -1,4 +1,4 @@
-//! Lists the members of a consumer group. The Rust client's `fetch_group_list` sees only the classic protocol.
+//! Describes a consumer group. The Rust client's `fetch_group_list` sees only the classic protocol.
 
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
@@ -10,12 +10,30 @@ use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 
 use super::write::milliseconds;
 
-/// Lists the members, sorted and formatted as `billing-0 on 127.0.0.1`. A group that does not exist has none. Blocks.
+#[derive(Debug, Default)]
+pub(crate) struct GroupDescription {
+    /// Sorted, and formatted as `billing-0 on 127.0.0.1`. A group that does not exist has none.
+    pub(crate) members: Vec<String>,
+    pub(crate) is_stable: bool,
+    /// The partitions that are assigned to any member.
+    pub(crate) owned: Vec<(String, i32)>,
+}
+
+/// The [`members`](GroupDescription::members) of a group. Blocks.
 pub(crate) fn group_members<C: ClientContext>(
     client: &Client<C>,
     group: &str,
     timeout: Duration,
 ) -> KafkaResult<Vec<String>> {
+    describe_group(client, group, timeout).map(|description| description.members)
+}
+
+/// Asks the group's coordinator. Blocks.
+pub(crate) fn describe_group<C: ClientContext>(
+    client: &Client<C>,
+    group: &str,
+    timeout: Duration,
+) -> KafkaResult<GroupDescription> {
     let group = CString::new(group)?;
     // SAFETY: the client is alive, the request copies the name, and null selects the default options. The queue and the
     // event are each destroyed once, after their last use.
@@ -26,7 +44,7 @@ pub(crate) fn group_members<C: ClientContext>(
         let event = bindings::rd_kafka_queue_poll(queue, milliseconds(timeout));
         let mut outcome = Err(RDKafkaErrorCode::OperationTimedOut);
         if !event.is_null() {
-            outcome = members(event);
+            outcome = description(event);
             bindings::rd_kafka_event_destroy(event);
         }
         bindings::rd_kafka_queue_destroy(queue);
@@ -37,8 +55,9 @@ pub(crate) fn group_members<C: ClientContext>(
 /// # Safety
 ///
 /// `event` must be alive.
-unsafe fn members(event: *mut bindings::rd_kafka_event_t) -> Result<Vec<String>, RDKafkaErrorCode> {
-    // SAFETY: all data read here belongs to the event. Its strings are C strings or null.
+unsafe fn description(event: *mut bindings::rd_kafka_event_t) -> Result<GroupDescription, RDKafkaErrorCode> {
+    // SAFETY: all data read here belongs to the event. Its strings are C strings or null, and each list has `cnt`
+    // elements.
     unsafe {
         let code = RDKafkaErrorCode::from(bindings::rd_kafka_event_error(event));
         let result = bindings::rd_kafka_event_DescribeConsumerGroups_result(event);
@@ -50,19 +69,24 @@ unsafe fn members(event: *mut bindings::rd_kafka_event_t) -> Result<Vec<String>,
         let group = if count == 1 { *groups } else { return Err(RDKafkaErrorCode::BadMessage) };
         match bindings::rd_kafka_error_code(bindings::rd_kafka_ConsumerGroupDescription_error(group)).into() {
             RDKafkaErrorCode::NoError => {}
-            RDKafkaErrorCode::GroupIdNotFound => return Ok(Vec::new()),
+            RDKafkaErrorCode::GroupIdNotFound => return Ok(GroupDescription::default()),
             code => return Err(code),
         }
         let text = |text: *const c_char| if text.is_null() { c"" } else { CStr::from_ptr(text) }.to_string_lossy();
-        let describe = |index| {
+        let is_stable = bindings::rd_kafka_ConsumerGroupDescription_state(group)
+            == bindings::rd_kafka_consumer_group_state_t::RD_KAFKA_CONSUMER_GROUP_STATE_STABLE;
+        let (mut members, mut owned) = (Vec::new(), Vec::new());
+        for index in 0..bindings::rd_kafka_ConsumerGroupDescription_member_count(group) {
             let member = bindings::rd_kafka_ConsumerGroupDescription_member(group, index);
             let client_id = text(bindings::rd_kafka_MemberDescription_client_id(member));
             let host = text(bindings::rd_kafka_MemberDescription_host(member));
-            format!("{client_id} on {}", host.trim_start_matches('/'))
-        };
-        let count = bindings::rd_kafka_ConsumerGroupDescription_member_count(group);
-        let mut members: Vec<String> = (0..count).map(describe).collect();
+            members.push(format!("{client_id} on {}", host.trim_start_matches('/')));
+            let assignment = bindings::rd_kafka_MemberDescription_assignment(member);
+            let Some(list) = bindings::rd_kafka_MemberAssignment_partitions(assignment).as_ref() else { continue };
+            let elements = (0..usize::try_from(list.cnt).unwrap_or_default()).map(|index| &*list.elems.add(index));
+            owned.extend(elements.map(|element| (text(element.topic).into_owned(), element.partition)));
+        }
         members.sort_unstable();
-        Ok(members)
+        Ok(GroupDescription { members, is_stable, owned })
     }
 }

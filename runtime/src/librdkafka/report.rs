@@ -16,21 +16,24 @@ use super::outgoing::{Compaction, Outgoing};
 /// A value that is passed with a record and returned with its delivery report.
 #[derive(Debug)]
 pub(crate) enum Receipt<T> {
-    /// The record is not awaited individually.
+    /// A record of the runtime that is not awaited individually.
     None,
     /// A number. Its highest bit is lost, because the encoding needs a tag bit.
     Number(usize),
+    /// The number of a record that `queue` has accepted. Its two highest bits are lost.
+    Queued(usize),
     /// The channel of a waiting sender.
     Ticket(Box<T>),
 }
 
 impl<T> Receipt<T> {
-    /// Encodes the receipt as a pointer. Tickets are aligned, and therefore even; numbers are tagged as odd.
+    /// Encodes the receipt as a pointer. Tickets are aligned, so the two lowest bits can tag the numbers.
     pub(super) fn into_opaque(self) -> *mut c_void {
-        const { assert!(align_of::<T>() > 1, "the lowest bit of a pointer to a ticket is free") };
+        const { assert!(align_of::<T>() > 2, "the two lowest bits of a pointer to a ticket are free") };
         match self {
             Self::None => ptr::null_mut(),
             Self::Number(number) => ptr::without_provenance_mut((number << 1) | 1),
+            Self::Queued(number) => ptr::without_provenance_mut((number << 2) | 2),
             Self::Ticket(ticket) => Box::into_raw(ticket).cast(),
         }
     }
@@ -42,6 +45,7 @@ impl<T> Receipt<T> {
         match opaque.addr() {
             0 => Self::None,
             number if number & 1 == 1 => Self::Number(number >> 1),
+            number if number & 2 == 2 => Self::Queued(number >> 2),
             // SAFETY: guaranteed by the caller, and the value is neither null nor a number.
             _ => Self::Ticket(unsafe { Box::from_raw(opaque.cast()) }),
         }

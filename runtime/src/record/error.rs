@@ -109,7 +109,7 @@ pub enum SendError {
     /// Records that were queued earlier were not written. The current record was not queued.
     #[error("{records} queued {} not written: {first}", if *records == 1 { "record was" } else { "records were" })]
     Lost {
-        /// The number of records lost since the last report.
+        /// The number of lost records that this error reports.
         records: u64,
         /// The error of the first lost record.
         first: Box<SendError>,

@@ -10,7 +10,6 @@ mod config;
 mod handle;
 mod probes;
 
-use std::io::{self, Write as _};
 use std::ops::Deref;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -22,7 +21,7 @@ use tokio::time::{sleep, timeout};
 
 use super::context::ServiceInfo;
 use super::readiness::{Need, Readiness};
-use super::{Routes, Service, ServiceError, Shutdown, ShutdownDeadline, no_routes, panics};
+use super::{Routes, Service, ServiceError, Shutdown, ShutdownDeadline, logging, no_routes, panics};
 use crate::record::error::Chain;
 use handle::StopOnDrop;
 
@@ -153,13 +152,8 @@ async fn supervise(
 /// Fails `/health` and logs the error once, if the service has failed. The application may never ask for the outcome.
 fn report_failure(name: &str, shutdown: &Shutdown, readiness: &Readiness) {
     let Some(error) = shutdown.error().map(Error::of) else { return };
-    if !readiness.set_waiting(Need::Restart, format!("failed: {error}")) {
-        return;
-    }
-    if tracing::enabled!(tracing::Level::ERROR) {
-        tracing::error!("`{name}` has failed: {error}");
-    } else {
-        writeln!(io::stderr(), "error: `{name}` has failed: {error}").ok();
+    if readiness.set_waiting(Need::Restart, format!("failed: {error}")) {
+        logging::error(&format!("`{name}` has failed: {error}"));
     }
 }
 

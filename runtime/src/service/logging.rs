@@ -1,6 +1,7 @@
 //! Writes logs to stderr, as text or JSON.
 
-use std::io;
+use std::io::{self, Write as _};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tracing_subscriber::EnvFilter;
 
@@ -9,6 +10,23 @@ pub(crate) enum LogFormat {
     #[default]
     Text,
     Json,
+}
+
+static IS_JSON: AtomicBool = AtomicBool::new(false);
+
+/// Logs an error that must be seen. It goes to stderr if the log is off, or an application has none.
+pub(crate) fn error(text: &str) {
+    if tracing::enabled!(tracing::Level::ERROR) { tracing::error!("{text}") } else { print_error(text) }
+}
+
+/// Reports the error that ends the process. It stands out from a log in text, and is a line of a log in JSON.
+pub(super) fn fatal_error(text: &str) {
+    if IS_JSON.load(Ordering::Relaxed) { error(text) } else { print_error(text) }
+}
+
+fn print_error(text: &str) {
+    // A failed write to stderr cannot be reported anywhere.
+    writeln!(io::stderr(), "error: {text}").ok();
 }
 
 /// Initialises logging for a processor test. Omits timestamps and the runtime's own logs, for reproducible output.
@@ -32,5 +50,5 @@ pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
         LogFormat::Json => builder.json().flatten_event(true).with_current_span(false).try_init(),
     };
     // A subscriber that a test or the user's `main` has already installed stays in place.
-    installed.ok();
+    IS_JSON.fetch_or(installed.is_ok() && format == LogFormat::Json, Ordering::Relaxed);
 }

@@ -1,6 +1,5 @@
 //! Runs a service as a whole process, which owns the async runtime, the logs, the HTTP port, the signals and the exit code.
 
-use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::thread;
@@ -123,9 +122,8 @@ fn aborted() -> ExitCode {
     ExitCode::from(ABORT_EXIT_CODE)
 }
 
-/// Prints a fatal error directly to stderr, so that it is visible regardless of `TOPOLOGY_LOG`.
+/// Reports a fatal error, regardless of `TOPOLOGY_LOG`.
 pub(crate) fn failed(error: &ServiceError) -> ExitCode {
-    // A failed write to stderr cannot be reported anywhere.
-    writeln!(io::stderr(), "error: {}", Chain(error)).ok();
+    logging::fatal_error(&Chain(error).to_string());
     ExitCode::FAILURE
 }

@@ -61,6 +61,15 @@ impl Subject {
         self.language == Language::Rust
     }
 
+    /// The variables with which the producer gives up a record after 4 s.
+    pub(super) fn short_delivery_timeout(self) -> &'static [(&'static str, &'static str)] {
+        if self.language == Language::Java {
+            &[("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "4000"), ("TOPOLOGY_KAFKA_REQUEST_TIMEOUT_MS", "3000")]
+        } else {
+            &[("TOPOLOGY_KAFKA_MESSAGE_TIMEOUT_MS", "4000")]
+        }
+    }
+
     /// The shell command that starts the program. The first call of a test run builds it.
     pub(super) fn command(self) -> String {
         match self.language {

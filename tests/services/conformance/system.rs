@@ -233,7 +233,7 @@ pub(super) fn wait_unready(service: &Service, reason: &str) {
 }
 
 /// The status codes of `/health` and `/ready`; 0 without a response.
-fn statuses(service: &Service) -> [u16; 2] {
+pub(super) fn statuses(service: &Service) -> [u16; 2] {
     ["health", "ready"].map(|path| {
         let url = service.address().map(|address| format!("http://{address}/{path}"));
         url.and_then(|url| registry::request("GET", &url, None)).map_or(0, |(status, _)| status)

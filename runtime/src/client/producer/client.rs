@@ -6,10 +6,11 @@
 
 mod reported;
 mod statistics;
+mod supervision;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -20,23 +21,25 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::{ClientContext, Statistics};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
+use super::ack_watch::AckWatch;
 use super::acks::{AckBatch, AckRegistry};
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::{Limits, Refusal};
-use super::lost::Lost;
 use super::partitioner::Partitioner;
 use super::pipeline::Pipeline;
 use super::progress::TransactionProgress;
+use super::queued::{QueuedRecords, WrittenRecords};
 use super::transactor::{TransactionReports, WriterSlot};
 use crate::client::config;
 use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
 use crate::record::error::SendError;
 use crate::service::metrics::ProducedTopic;
 use crate::service::readiness::Readiness;
-use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
+use crate::service::{Service, ServiceError};
 use reported::ReportedRange;
+use supervision::{fail_when_unacknowledged, stop_on_fatal_error, stop_on_ignored_leader};
 
 /// The maximum time that the delivery report thread blocks in one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
@@ -62,7 +65,7 @@ pub(crate) struct ProducerClient {
 pub(crate) struct ClientState {
     topics: Vec<(&'static str, Arc<ProducedTopic>)>,
     pub(crate) ack_registry: Arc<AckRegistry>,
-    pub(crate) lost: Lost,
+    pub(crate) queued: QueuedRecords,
     pub(crate) limits: Limits,
     pub(super) partitioner: Partitioner,
     /// The longer `transaction.timeout.ms` that new clients need, or 0. `None` if the user has set a timeout.
@@ -90,7 +93,7 @@ impl ProducerClient {
         let state = Arc::new(ClientState {
             topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
             ack_registry: Arc::default(),
-            lost: Lost::default(),
+            queued: QueuedRecords::default(),
             limits: Limits::new(topics.len()),
             partitioner: Partitioner::new(topics.len(), config),
             extended_timeout_ms: (!has_timeout).then(AtomicUsize::default),
@@ -114,6 +117,7 @@ impl ProducerClient {
                 Arc::clone(&state),
                 service.shutdown().clone(),
             ));
+            tasks.spawn(stop_on_ignored_leader(Arc::downgrade(&writer.writer), service.shutdown().clone()));
             service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.shutdown().clone()));
         }
         Ok(Self { writer, state, config: config.clone(), _tasks: tasks })
@@ -130,8 +134,7 @@ impl ProducerClient {
             tracing::warn!("the brokers write a transaction so slowly that its timeout is raised to {timeout} ms");
             config.set("transaction.timeout.ms", timeout.to_string()).set("message.timeout.ms", timeout.to_string());
         }
-        let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
-        PolledWriter::new(&config, &topics, Callbacks::new(&config, &self.state, None))
+        PolledWriter::new(&config, &self.state.topic_names(), Callbacks::new(&config, &self.state, None))
     }
 
     pub(crate) fn writer(&self) -> &PolledWriter {
@@ -244,34 +247,6 @@ impl Drop for PolledWriter {
     }
 }
 
-/// Stops the service after a fatal client error, since the client rejects every record from then on.
-///
-/// The error callback reports the cause but not that it is fatal, so the client is checked after every error.
-async fn stop_on_fatal_error(writer: Weak<Writer<Callbacks>>, state: Arc<ClientState>, shutdown: Shutdown) {
-    loop {
-        state.errored.notified().await;
-        let Some(writer) = writer.upgrade() else { return };
-        let resender = writer.context().resender();
-        let fatal = writer.client().fatal_error().or_else(|| resender?.client().fatal_error());
-        if let Some((_, reason)) = fatal {
-            return shutdown.fail(ServiceError::Fatal { reason });
-        }
-    }
-}
-
-/// Fails the service if records are still unacknowledged when its shutdown runs out of time.
-async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, shutdown: Shutdown) {
-    shutdown.wait().await;
-    let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
-    sleep(waited).await;
-    let Some(writer) = writer.upgrade() else { return };
-    let pending = |writer: &Writer<Callbacks>| writer.flush_all(Duration::ZERO);
-    let records = pending(&writer) + writer.context().resender().map_or(0, pending);
-    if records > 0 {
-        shutdown.fail(ServiceError::Unflushed { records, waited });
-    }
-}
-
 /// Receives acknowledgements and the client's errors, on the client's polling thread.
 pub(crate) struct Callbacks {
     pub(super) state: Arc<ClientState>,
@@ -282,6 +257,7 @@ pub(crate) struct Callbacks {
     pub(super) pipeline: Option<Pipeline>,
     /// Whether the runtime chooses the partitions of records without a key.
     pub(super) chooses_partitions: bool,
+    ack_watch: Mutex<AckWatch>,
 }
 
 impl Callbacks {
@@ -293,7 +269,12 @@ impl Callbacks {
             progress: TransactionProgress::of(config),
             pipeline: Pipeline::of(config),
             chooses_partitions: Partitioner::applies_to(config),
+            ack_watch: Mutex::new(AckWatch::new(config)),
         }
+    }
+
+    fn ack_watch(&self) -> MutexGuard<'_, AckWatch> {
+        self.ack_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn resender(&self) -> Option<&Writer<Callbacks>> {
@@ -320,6 +301,7 @@ impl ClientContext for Callbacks {
 
     fn stats(&self, statistics: Statistics) {
         config::note_brokers(&statistics, &self.state.readiness);
+        self.ack_watch().observe(&statistics, &self.state.topic_names(), &self.state.readiness);
         for (number, (name, _)) in self.state.topics.iter().enumerate().filter(|_| self.chooses_partitions) {
             if let Some(reported) = statistics.topics.get(*name) {
                 self.state.partitioner.observe(number, reported);
@@ -333,6 +315,7 @@ impl WriterContext for Callbacks {
 
     fn settled(&self, reports: Reports<'_, Ticket>) {
         let mut ack_batch = AckBatch::new(&self.state.ack_registry);
+        let mut written = WrittenRecords::new(&self.state.queued);
         let mut range = ReportedRange::new(self);
         for (report, receipt) in reports {
             let outcome = report.outcome();
@@ -346,6 +329,7 @@ impl WriterContext for Callbacks {
                 (Ok((partition, offset)), _) => {
                     match receipt {
                         Receipt::None => {}
+                        Receipt::Queued(number) => written.add(number),
                         Receipt::Number(number) => ack_batch.settle(number, Ok(())),
                         // The sender may have stopped waiting; the record is delivered all the same.
                         Receipt::Ticket(ticket) => drop(ticket.send(Ok(Delivery { partition, offset }))),
@@ -363,6 +347,10 @@ impl WriterContext for Callbacks {
 impl ClientState {
     pub(super) fn topic(&self, number: usize) -> &'static str {
         self.topics[number].0
+    }
+
+    fn topic_names(&self) -> Vec<&'static str> {
+        self.topics.iter().map(|(name, _)| *name).collect()
     }
 
     pub(super) fn extended_timeout_ms(&self) -> usize {
@@ -403,8 +391,9 @@ impl ClientState {
                 if let SendError::Refused { .. } = error {
                     self.limits.note_refusal(Refusal { topic, code });
                 }
-                self.lost.add(error);
+                self.queued.lost.add(None, error);
             }
+            Receipt::Queued(number) => self.queued.fail(number, error),
             Receipt::Number(number) => ack_batch.settle(number, Err(error)),
             Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
         }
@@ -437,7 +426,7 @@ impl SingleRecordWriter {
     }
 
     fn connect(&self, topic: usize, code: RDKafkaErrorCode) -> Option<PolledWriter> {
-        let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
+        let topics = self.state.topic_names();
         if code == RDKafkaErrorCode::MessageSizeTooLarge {
             tracing::warn!(
                 topic = topics.get(topic),

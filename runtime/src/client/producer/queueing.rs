@@ -126,7 +126,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
             let (span, mut headers) = (self.span.get_or_insert_with(|| self.producer.create_span(&record)), Vec::new());
             #[cfg(feature = "opentelemetry")]
             let record = span.inject(&record, &mut headers);
-            let written = self.producer.try_write(&record, Receipt::None);
+            let written = self.producer.try_write(&record, Receipt::Queued(self.producer.shared.client.queued().add()));
             #[cfg(feature = "opentelemetry")]
             span.record(&written);
             let queued = written?.is_ok();

@@ -10,6 +10,7 @@ use super::client::ProducerClient;
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::Limits;
 use super::lost::Lost;
+use super::queued::{QueuedRecords, WrittenRecords};
 use super::transactor::{Transactor, WriterSlot};
 use crate::librdkafka::{Outgoing, Receipt, Refused};
 use crate::record::error::SendError;
@@ -27,7 +28,7 @@ pub(crate) struct MemorySink {
     topics: Vec<&'static str>,
     written: Mutex<Vec<(usize, OwnedRecord)>>,
     ack_registry: Arc<AckRegistry>,
-    lost: Lost,
+    queued: QueuedRecords,
     limits: Limits,
     /// The end offsets that a simulation has written, by topic and partition.
     ends: Mutex<std::collections::BTreeMap<(usize, i32), i64>>,
@@ -95,11 +96,15 @@ impl Target {
         }
     }
 
-    pub(crate) fn lost(&self) -> &Lost {
+    pub(crate) fn queued(&self) -> &QueuedRecords {
         match self {
-            Self::Cluster(client) => &client.state().lost,
-            Self::Memory(memory) => &memory.lost,
+            Self::Cluster(client) => &client.state().queued,
+            Self::Memory(memory) => &memory.queued,
         }
+    }
+
+    pub(crate) fn lost(&self) -> &Lost {
+        &self.queued().lost
     }
 
     #[inline]
@@ -151,7 +156,7 @@ impl MemorySink {
             limits: Limits::new(topics.len()),
             written: Mutex::default(),
             ack_registry: Arc::default(),
-            lost: Lost::default(),
+            queued: QueuedRecords::default(),
             ends: Mutex::default(),
             transactor: None,
             connect: None,
@@ -184,6 +189,7 @@ impl MemorySink {
         drop(written);
         match receipt {
             Receipt::None => {}
+            Receipt::Queued(number) => WrittenRecords::new(&self.queued).add(number),
             Receipt::Number(number) => AckBatch::new(&self.ack_registry).settle(number, Ok(())),
             // The sender may have stopped waiting.
             Receipt::Ticket(ticket) => drop(ticket.send(Ok(delivery))),

@@ -1,5 +1,7 @@
 //! The consumer's callbacks, which run on the polling thread: errors, statistics, rebalances and commits.
 
+use std::sync::atomic::Ordering;
+
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{Consumer as _, ConsumerContext, Rebalance, RebalanceProtocol};
@@ -98,6 +100,7 @@ impl ConsumerContext for Member {
 
     fn post_rebalance(&self, _: &Client, rebalance: &Rebalance<'_>) {
         self.metrics.rebalanced();
+        self.rebalances.fetch_add(1, Ordering::Relaxed);
         if let Rebalance::Assign(_) = rebalance {
             self.readiness.mark_met(Need::Group);
         }

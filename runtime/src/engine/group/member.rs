@@ -10,6 +10,7 @@ mod status;
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
@@ -137,6 +138,7 @@ pub(crate) struct Member {
     stuck_after: Option<Duration>,
     /// Whether senders of commands must be able to find this instance before it has processed a record.
     has_callers: bool,
+    pub(super) rebalances: AtomicU64,
     pub(super) metrics: Arc<Metrics>,
     pub(super) readiness: Arc<Readiness>,
 }
@@ -192,6 +194,7 @@ impl Member {
             clock: service.watch().clone(),
             stuck_after: service.settings().stuck_after(),
             has_callers: membership.hooks.has_callers,
+            rebalances: AtomicU64::new(0),
             metrics: Arc::clone(service.metrics()),
             readiness: Arc::clone(service.readiness()),
         }

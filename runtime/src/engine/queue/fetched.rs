@@ -20,6 +20,7 @@ use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::Offset;
 
 use super::gaps::{self, GapReporter};
+use crate::client::decompression::DecompressionWatch;
 use crate::engine::partition_state::PartitionState;
 use crate::librdkafka::{Batch, Fetched, NO_TOPIC_ID, PartitionQueue, TopicId};
 
@@ -70,6 +71,7 @@ pub(crate) struct FetchedQueue {
     is_stopped: bool,
     /// The brokers that have reported the id of a recreated topic, each with that id.
     current_brokers: Vec<(i32, TopicId)>,
+    decompression: DecompressionWatch,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -90,6 +92,7 @@ impl FetchedQueue {
             may_have_moved: true,
             is_stopped: false,
             current_brokers: Vec::new(),
+            decompression: DecompressionWatch::default(),
             assigned,
         }
     }
@@ -166,6 +169,8 @@ impl FetchedQueue {
             }
             let mut batch = self.queue.take(limit);
             let taken = batch.len();
+            let GapReporter { topic, task_context, .. } = &self.assigned.gaps;
+            self.decompression.filter(topic, &mut batch, &task_context.readiness);
             if taken > 0 {
                 let Assigned { client, partition_state, .. } = &self.assigned;
                 partition_state.serving.add(records(&batch).map(Fetched::broker));

@@ -54,12 +54,17 @@ impl<'a> ReportedRange<'a> {
                 timeout.fetch_max(longer, Ordering::Relaxed);
             }
         }
-        if let Some(pipeline) = pipeline.as_ref().filter(|_| self.records > 0) {
+        let (records, value_bytes) = (take(&mut self.records), take(&mut self.value_bytes));
+        if records == 0 {
+            return;
+        }
+        self.callbacks.ack_watch().settle(self.partition, records, written);
+        if let Some(pipeline) = pipeline {
             let mut gate = pipeline.gate();
             if written > 0 {
                 gate.acknowledge(self.partition);
             }
-            gate.settle(self.partition, take(&mut self.records), take(&mut self.value_bytes));
+            gate.settle(self.partition, records, value_bytes);
         }
     }
 }

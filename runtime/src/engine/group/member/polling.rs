@@ -17,6 +17,7 @@ use crate::engine::Route;
 use crate::engine::group::co_partitioning::CoPartitioning;
 use crate::engine::group::fetch_watch::FetchWatch;
 use crate::engine::group::handle::GroupHandle;
+use crate::engine::group::owner_watch::OwnerWatch;
 use crate::engine::group::purge::Purge;
 use crate::engine::group::recreated::RecreationWatch;
 use crate::engine::group::start;
@@ -131,7 +132,7 @@ fn close(client: Arc<Authenticated<Client>>) {
 /// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
 fn poll_until_shutdown(
     client: &Client,
-    leading_topics: &[&str],
+    leading_topics: &[&'static str],
     topics: &[&str],
     shutdown: &Shutdown,
 ) -> Result<(), ServiceError> {
@@ -143,6 +144,7 @@ fn poll_until_shutdown(
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
     let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
+    let mut owners = OwnerWatch::new();
     while !shutdown.is_set() {
         let is_admitted = member.savepoint.as_ref().is_none_or(|savepoint| savepoint.admits_member());
         match (std::mem::replace(&mut is_subscribed, is_admitted), is_admitted) {
@@ -180,6 +182,10 @@ fn poll_until_shutdown(
             member.update_suspended_lag(client);
             member.report_empty_assignment(client);
             fetches.check(client);
+            if is_subscribed && owners.needs_rejoin(client, leading_topics) {
+                client.unsubscribe();
+                is_subscribed = false;
+            }
             // Wake the tasks, because only a woken task detects a trailing gap or retries a failed seek.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }

@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::{GlobalTable, Globals};
+use crate::client::decompression::DecompressionWatch;
 use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::{Failure, RawRecord};
@@ -141,9 +142,11 @@ impl GlobalTableFollower {
     }
 
     async fn partition(mut self, client: Arc<StandaloneConsumer>, queue: PartitionQueue) {
+        let mut decompression = DecompressionWatch::default();
         while !self.shutdown.is_set() {
             client.poll(Duration::ZERO);
-            let batch = queue.take(BATCH_SIZE);
+            let mut batch = queue.take(BATCH_SIZE);
+            decompression.filter(self.table().schemas.topic, &mut batch, &self.readiness);
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
                     None => self.put(&RawRecord::fetched(record)).await,
