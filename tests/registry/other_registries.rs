@@ -45,7 +45,8 @@ fn an_import_of_each_dialect_declares_only_live_versions() {
     let source = Standalone::start(&[]);
     fill(source.url());
     for dialect in DIALECTS {
-        assert_imports(source.servers(), &StandIn::start(source.address, dialect).url);
+        let imported = import_live_versions(source.servers(), &StandIn::start(source.address, dialect).url);
+        assert_contains(&imported.expect_code(0).stderr, &["the plan is empty"]);
     }
 }
 
@@ -127,7 +128,9 @@ fn real_apicurio_is_restored_with_every_id_and_is_imported_and_provisioned() {
     };
     fill(&url);
     set("use-canonical-hash", "true");
-    assert_imports(target.servers(), &url);
+    // Even then, Apicurio does not recognize a reformatted schema that has references.
+    let imported = import_live_versions(target.servers(), &url).expect_code(2);
+    assert_contains(&imported.stdout, &["~ subject crate", "0 to add, 1 to change"]);
 
     // By default, Apicurio gives each spelling of a schema its own id.
     set("use-canonical-hash", "false");
@@ -200,14 +203,15 @@ fn assert_restores(home: &Path, original: &str, target: &Standalone) {
 }
 
 #[track_caller]
-fn assert_imports(servers: &str, url: &str) {
+fn import_live_versions(servers: &str, url: &str) -> Outcome {
     let home = tempfile::tempdir().unwrap();
     let imported =
         binary::run(home.path(), &["import", "depot", "--bootstrap-servers", servers, "--registry-url", url]);
-    let output = imported.expect_code(0).transcript();
+    let output = imported.transcript();
     assert_contains(&output, &SKIPPED);
-    assert_contains(&output, &["3 schemas; the plan is empty"]);
+    assert_contains(&output, &["3 schemas;"]);
     assert_contains(&fs::read_to_string(home.path().join("depot/schemas/parcel.avsc")).unwrap(), &["city"]);
+    imported
 }
 
 /// A project with enough subjects for `plan` to list their schemas in bulk.
