@@ -223,6 +223,9 @@ pub mod internal {
     pub use crate::backup::inventory::{SubjectInventory, applications, subjects};
     pub use crate::client::cluster::shared::retain_existing_topics;
     pub use crate::client::join::join_all;
+    pub use crate::client::registry::hosted_on;
+    pub use crate::client::registry::ids::version_by_id;
+    pub use crate::client::registry::listing::{SubjectNames, latest_versions, subject_history};
     pub use crate::engine::apply::apply_admitted;
     pub use crate::engine::apply::queue::Admission;
     pub use crate::engine::observe::for_one_plan;
