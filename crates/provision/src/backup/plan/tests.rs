@@ -116,10 +116,8 @@ fn a_schema_with_another_id_is_a_conflict() {
     let written = SchemaVersion { schema: r#"{ "type": "int" }"#.to_owned(), ..version("z", 1, 5, &[]) };
     assert_eq!(
         source.missing_in(&archive(&[written])).conflicts,
-        [
-            "version 1 of subject `a` has id 7, but the same schema has id 5 as version 1 of subject `z`: producers \
-             could get either id"
-        ]
+        ["version 1 of subject `a` has id 7, but the same schema has id 5 as version 1 of subject `z`: producers \
+             could get either id"]
     );
     let twice = archive(&[text(version("a", 1, 7, &[])), text(version("b", 1, 8, &[]))]);
     for target in [Archive::default(), archive(&[text(version("a", 1, 7, &[]))])] {
