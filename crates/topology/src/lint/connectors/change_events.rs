@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::{SHORT_FORM, converters, setting_location};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
-    ConnectShape, Connector, DatabaseKind, Operation, Payload, Side, SourceModel, SourceRecords, Stage, TopicId,
-    Topology,
+    ConnectShape, Connector, DatabaseKind, Operation, Payload, Processor, Service, Side, SourceModel, SourceRecords,
+    StageId, TopicId, Topology,
 };
 use crate::rule::Rule;
 
@@ -105,7 +105,11 @@ impl TableTopic<'_> {
             (ConnectShape::Columns, Payload::String, Some("String")) => ("text such as `Struct{id=1}`", EXTRACT_KEY),
             (ConnectShape::Columns | ConnectShape::Column, Payload::String, Some("Json")) if self.is_looked_up() => (
                 "JSON text, which a join does not find by a column's value,",
-                "give the key a JSON Schema and `key_framing: none`, or use `ExtractField$Key` and `StringConverter`",
+                if self.source.capture.is_some() {
+                    "remove the `key` of the topic, and run `topology connectors schemas`"
+                } else {
+                    "give the key a JSON Schema and `key_framing: none`, or use `ExtractField$Key` and `StringConverter`"
+                },
             ),
             (ConnectShape::Columns, Payload::Schema(_), Some("String")) => {
                 ("text such as `Struct{id=1}`", "use `JsonConverter`")
@@ -160,17 +164,26 @@ impl TableTopic<'_> {
             .help(if self.source.capture.is_some() { remedy.to_owned() } else { format!("{remedy}; {SHORT_FORM}") })
     }
 
-    /// Whether a join looks up the keys of the topic with `on`. The short form has its own finding for that.
+    /// Whether a join compares the keys of the topic with keys that no connector has written.
     fn is_looked_up(&self) -> bool {
-        let reads_it = |stage: &Stage| matches!(&stage.operation, Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } if topic.value == self.id);
-        self.source.capture.is_none()
-            && self.topology.processors().any(|(_, processor)| {
-                let joins = processor
-                    .flow
-                    .iter()
-                    .filter(|it| matches!(&it.operation, Operation::Join(join) if join.on.is_some()));
-                joins.filter_map(|join| join.inputs.get(1)).any(|other| reads_it(processor.stage(other.value)))
+        // A table whose key is not declared has the finding `connector::untyped-table`.
+        if self.topology.captured_tables().any(|table| table.name.location == self.topology[self.id].key.location) {
+            return false;
+        }
+        let connectors = self.topology.existing_connectors().flat_map(Connector::writes);
+        // A processor can pass on the keys of a connector.
+        let processors = self.topology.services.iter().filter(|it| it.processor().is_some()).flat_map(Service::writes);
+        let may_be_json: Vec<TopicId> = connectors.chain(processors).map(|topic| topic.value).collect();
+        self.topology.processors().any(|(_, processor)| {
+            processor.flow.iter().any(|stage| {
+                let (Operation::Join(join), [one, other]) = (&stage.operation, &stage.inputs[..]) else { return false };
+                let one = if join.on.is_some() { None } else { key_topic(processor, one.value) };
+                let other = key_topic(processor, other.value);
+                [(one, other), (other, one)].into_iter().any(|(own, partner)| {
+                    own == Some(self.id) && partner.is_none_or(|topic| !may_be_json.contains(&topic))
+                })
             })
+        })
     }
 
     /// The names of the fields of an Avro record, or of the properties of a JSON Schema.
@@ -184,6 +197,22 @@ impl TableTopic<'_> {
         let document: Value = serde_json::from_str(&self.topology.files.get(&schema.source)?.text).ok()?;
         Some(document.get("properties")?.as_object()?.keys().cloned().collect())
     }
+}
+
+/// The topic whose keys a stage has; `None` if the flow computes them.
+fn key_topic(processor: &Processor, mut id: StageId) -> Option<TopicId> {
+    // The limit ends the search in a flow that has a cycle.
+    for _ in &processor.flow {
+        let stage = processor.stage(id);
+        match &stage.operation {
+            Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
+                return Some(topic.value);
+            }
+            Operation::KeyBy { .. } => return None,
+            _ => id = stage.inputs.first()?.value,
+        }
+    }
+    None
 }
 
 fn toast_placeholder(source: &Connector) -> Option<Diagnostic> {

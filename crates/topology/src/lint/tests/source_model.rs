@@ -132,6 +132,31 @@ fn keys_and_values_have_the_declared_shape() {
 }
 
 #[test]
+fn a_join_does_not_find_json_keys_by_plain_ones() {
+    let json_key = "key.converter: Json, key.converter.schemas.enable: false";
+    let table = "key: string, value: bytes, cleanup: compact";
+    let scans = "scans: { key: string, value: string, external: true }, db.s.t: {";
+    for (stages, is_reported) in [
+        ("a: { source: scans }, b: { table: db.s.t }", true),
+        ("a: { source: db.s.t }, s: { source: scans }, b: { to_table: s }", true),
+        ("s: { source: scans }, a: { from: s, key_by: value }, b: { global: db.s.t }", true),
+        (
+            "s: { source: scans }, a: { from: s, key_by: value }, t: { table: db.s.t }, b: { from: t, filter: 'true' }",
+            true,
+        ),
+        ("s: { table: db.s.t }, a: { to_stream: s }, b: { from: s, filter: 'true' }", false),
+    ] {
+        let flow =
+            format!("{stages}, j: {{ from: a, join: b, into: string, map: key }}, out: {{ from: j, sink: found }}");
+        let source = manifest(table, &[], &[QUIET, json_key]).replace("db.s.t: {", scans);
+        let source = source.replace("topics: {", "topics: { found: { key: string, value: string },");
+        let found = findings(&format!("{source}processors: {{ p: {{ flow: {{ {flow} }} }} }}\n"));
+        assert!(found.iter().all(|it| !it.code.starts_with("manifest::")), "{stages}\n{found:#?}");
+        assert_eq!(found.iter().any(|it| it.message.contains("JSON text")), is_reported, "{stages}\n{found:#?}");
+    }
+}
+
+#[test]
 fn a_source_for_postgresql_reselects_large_values() {
     let source = |keys: &str| manifest("value: bytes", &[], &[keys]).replace("MySql", "Postgres");
     assert_clean(&source(&remedy(&source(""), "__debezium_unavailable_value").join(", ")));
