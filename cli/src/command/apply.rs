@@ -106,8 +106,11 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
         plan
     };
     let throttle = args.throttle.rate().or_else(|| saved.as_ref()?.throttle());
-    let plan = planning::finish(plan.throttled(throttle), connection, target, terminal)?;
+    let mut plan = planning::finish(plan.throttled(throttle), connection, target, terminal)?;
     strict.inspect_err(|_| execution::show(&plan, target, args.execution.format, terminal))?;
+    if args.strict {
+        provision::internal::require_reviewed_deletions(&mut plan.steps, saved.as_ref().map_or(&[], |it| &it.steps));
+    }
     let connection = connection.clone().with_passwords(passwords::read(project, &plan)?);
     // A saved plan has been reviewed, so it needs no confirmation.
     let confirmation =
@@ -119,6 +122,10 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
         return Ok(Some(ExitStatus::Clean));
     }
     marks.commit(&connection)?;
+    let stored = async { Ok(provision::internal::store_fingerprints(&connection, &observed).await) };
+    if let Err(error) = unresponsive::block_on(&connection, terminal, stored)? {
+        terminal.report(&format!("warning: truncated tables are still not detected: {error}"));
+    }
     let admission = if args.strict { Admission::Strict } else { Admission::Queued };
     let status = match execution::apply(&work, admission, &args.execution, terminal) {
         Ok(Attempt::Overtaken(_)) if saved.is_none() => return Ok(None),

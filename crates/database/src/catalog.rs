@@ -7,10 +7,17 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use crate::encoding::Encoding;
+use crate::finding::Finding;
 use crate::session::hex;
 use crate::source::Source;
 use crate::table::{Column, Table};
 use crate::{mysql, postgres};
+
+/// Stands for the files of a table in a fingerprint, if the server does not show them.
+pub(crate) const UNKNOWN_STORAGE: &str = "?";
+
+/// The length of the hash of an enum value in a fingerprint.
+const LABEL_DIGITS: usize = 8;
 
 /// The tables of a source, and the state of their replication.
 #[derive(Debug)]
@@ -61,7 +68,7 @@ impl Catalog {
         let columns = [self.source.key_columns(table), self.source.value_columns(table)];
         let mut words = vec![table.storage.clone()];
         for it in columns.iter().flatten() {
-            let word = |label: &str| hex(&Sha256::digest(format!("{} {label}", it.name))[..4]);
+            let word = |label: &str| hex(&Sha256::digest(format!("{} {label}", it.name))[..LABEL_DIGITS / 2]);
             words.extend(it.labels.split_terminator(',').map(word));
         }
         let columns = columns.map(|columns| columns.into_iter().map(column).collect::<Vec<_>>());
@@ -71,10 +78,37 @@ impl Catalog {
 
     /// Whether the rows of a table can have changed without events between two fingerprints.
     ///
-    /// A new partition or enum value is no change.
+    /// A new partition or enum value is no change. Files are compared only if both fingerprints have them.
     pub fn has_changed(earlier: &str, later: &str) -> bool {
         let words: BTreeSet<&str> = later.split(' ').collect();
-        !earlier.split(' ').all(|word| words.contains(word))
+        let is_file = |word: &str| word.len() != LABEL_DIGITS && word.bytes().all(|byte| byte.is_ascii_digit());
+        let is_compared = |word: &&str| !(is_placeholder(word) || (words.contains(UNKNOWN_STORAGE) && is_file(word)));
+        let mut earlier = earlier.split(' ');
+        let hash = earlier.next();
+        !hash.into_iter().chain(earlier.filter(is_compared)).all(|word| words.contains(word))
+    }
+
+    /// Whether a fingerprint has the files of its table, without which a truncation is not detected.
+    pub fn has_storage(fingerprint: &str) -> bool {
+        !fingerprint.split(' ').any(is_placeholder)
+    }
+
+    /// The finding for which a snapshot of a table must not start, if there is one.
+    pub fn snapshot_obstacle(&self, table: &str) -> Option<Finding> {
+        let Some(table) = self.database.tables.get(table) else { return self.keyed_table(table).err() };
+        match &self.database.server {
+            Server::Postgres(replication) => postgres::unreadable(&self.source, table, replication),
+            Server::MySql(settings) => {
+                mysql::unreadable(&self.source, table, settings).or_else(|| mysql::table_lock(&self.source, table))
+            }
+        }
+    }
+
+    /// The finding about rows of a table that the connector's queries may not return, if there is one.
+    pub fn hidden_rows(&self, table: &str) -> Option<Finding> {
+        let Some(table) = self.database.tables.get(table) else { return self.keyed_table(table).err() };
+        let Server::Postgres(replication) = &self.database.server else { return None };
+        postgres::row_security(&self.source, table, replication)
     }
 
     /// The state of the replication slot.
@@ -103,6 +137,32 @@ impl Catalog {
         match &self.database.server {
             Server::Postgres(_) => postgres::encoding(&self.source, column),
             Server::MySql(_) => mysql::encoding(&self.source, table, column),
+        }
+    }
+}
+
+/// Whether a word of a fingerprint stands for unknown files. Release 0.3.0 stored the table's creation time, if any.
+fn is_placeholder(word: &str) -> bool {
+    word.is_empty() || word == UNKNOWN_STORAGE || word.contains(['-', ':'])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Catalog;
+
+    #[test]
+    fn files_are_compared_only_if_both_fingerprints_have_them() {
+        for (earlier, later, has_changed) in [
+            ("a 2026-10-01 12:00:00 12345678", "a ? 12345678", false),
+            ("a 2026-10-01 12:00:00", "a 1070", false),
+            ("a 2026-10-01 12:00:00", "b ?", true),
+            ("a ?", "a 1070", false),
+            ("a 1070 1071", "a ?", false),
+            ("a 1070 12345678", "a ? 87654321", true),
+            ("1234567890123456 1070", "b ?", true),
+            ("a 1070", "a 1071", true),
+        ] {
+            assert_eq!(Catalog::has_changed(earlier, later), has_changed, "{earlier} -> {later}");
         }
     }
 }

@@ -23,6 +23,8 @@ pub struct Finding {
 pub enum Impact {
     /// The connector fails or writes wrong data, so it should not be deployed.
     Blocking,
+    /// A snapshot would harm the database, so none may be taken.
+    BlockingSnapshots,
     /// The database has changed, and `apply` repairs the effect.
     Repairable,
     /// The database has changed, and the user must act.

@@ -4,8 +4,8 @@ mod requirements;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::requirements::findings;
-use crate::catalog::{Database, Server};
+pub(crate) use self::requirements::{findings, table_lock, unreadable};
+use crate::catalog::{Database, Server, UNKNOWN_STORAGE};
 use crate::encoding::Encoding;
 use crate::session::{Error, Row, Session, hex};
 use crate::source::Source;
@@ -14,7 +14,7 @@ use crate::table::{Column, Table};
 const VARIABLES: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name REGEXP '^(log_bin|binlog_|version)'";
 
 const TABLES: &str = "
-    SELECT CONCAT(table_schema, '.', table_name) AS name, create_time AS storage,
+    SELECT CONCAT(table_schema, '.', table_name) AS name,
         IF(table_schema REGEXP '^[a-z][a-z0-9_]*$' AND table_name REGEXP '^[a-z][a-z0-9_]*$',
             CONCAT(table_schema, '.', table_name),
             CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`')) AS quoted
@@ -36,7 +36,7 @@ const KEYS: &str = "
 #[derive(Debug)]
 pub(crate) struct Settings {
     variables: Row,
-    /// `USER@HOST`.
+    /// `'USER'@'HOST'`.
     account: String,
     /// The privileges of the user and its roles, each with its scope, such as `*.*`.
     privileges: Vec<(String, String)>,
@@ -57,6 +57,7 @@ pub(crate) async fn read(session: &mut Session, names: &BTreeSet<String>) -> Res
         }
     }
     for table in tables.values_mut() {
+        UNKNOWN_STORAGE.clone_into(&mut table.storage);
         // `information_schema` hides the rules of foreign keys from a user who may only read.
         let definition = session.rows(&format!("SHOW CREATE TABLE {}", table.quoted)).await;
         table.attributes = definition.unwrap_or_default().pop().unwrap_or_default();
@@ -78,7 +79,7 @@ fn condition(names: &BTreeSet<String>) -> String {
     format!("table_schema IN ({}) AND table_name IN ({})", schemas.join(","), tables.join(","))
 }
 
-/// Replaces the creation time of each table by its ids in the storage engine, which also change with a truncation.
+/// Gives each table its ids in the storage engine, which change with a truncation.
 fn set_storage(tables: &mut BTreeMap<String, Table>, files: &[Row]) {
     let mut ids: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for file in files {
@@ -110,7 +111,8 @@ impl Settings {
             let scope = rest.split(" TO ").next().unwrap_or_default();
             privileges.extend(names.split(',').map(|name| (name.trim().to_owned(), scope.to_owned())));
         }
-        Ok(Self { variables, account: account.text("name").to_owned(), privileges })
+        let (user, host) = account.text("name").rsplit_once('@').unwrap_or_default();
+        Ok(Self { variables, account: format!("'{}'@'{host}'", user.replace('\'', "''")), privileges })
     }
 
     fn is_mariadb(&self) -> bool {

@@ -4,7 +4,7 @@ mod requirements;
 
 use std::collections::BTreeSet;
 
-pub(crate) use self::requirements::findings;
+pub(crate) use self::requirements::{findings, row_security, unreadable};
 use crate::catalog::{Database, Server, SlotState};
 use crate::encoding::Encoding;
 use crate::session::{Error, Row, Session, hex};
@@ -23,7 +23,8 @@ const SETTINGS: &str = "
 /// `to_jsonb` reads the columns that earlier versions lack.
 const SLOTS: &str = "
     SELECT slot_name AS name, active, database = current_database() AS is_local,
-        to_jsonb(s) ->> 'wal_status' = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL AS is_lost
+        to_jsonb(s) ->> 'wal_status' = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL AS is_lost,
+        (SELECT quote_ident(usename) FROM pg_stat_activity WHERE pid = active_pid) AS login
     FROM pg_replication_slots s";
 
 const PUBLICATIONS: &str = "
@@ -54,7 +55,7 @@ const TABLES: &str = "
         )) AS storage,
         relkind = 'p' AS is_partitioned, relpersistence = 'p' AS is_logged,
         pg_has_role(relowner, 'USAGE') AS is_owned, row_security_active(w.oid) AS hides_rows,
-        relreplident = 'f' AS logs_rows,
+        relrowsecurity AS has_policies, relreplident = 'f' AS logs_rows,
         EXISTS (
             SELECT FROM pg_index WHERE indrelid = w.oid AND indisprimary AND indimmediate
                 AND (relreplident = 'd' OR relreplident = 'i' AND indisreplident)

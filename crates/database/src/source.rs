@@ -8,6 +8,8 @@ use regex_lite::Regex;
 use crate::session::Error;
 use crate::table::{Column, Table};
 
+const SESSION_KEYS: [&str; 3] = ["database.initial.statements", "database.options", "driver.options"];
+
 /// The kind of database that a connector's class reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dialect {
@@ -39,6 +41,12 @@ impl Source {
         crate::session::LOGIN_KEYS.contains(&key)
             || PREFIXES.iter().any(|prefix| key.starts_with(prefix))
             || key.rsplit('.').next() == Some("mode")
+            || SESSION_KEYS.contains(&key)
+    }
+
+    /// Whether the connector's sessions can have another role or other settings than those of the CLI.
+    pub(crate) fn alters_sessions(&self) -> bool {
+        SESSION_KEYS.iter().any(|key| self.setting(key).is_some())
     }
 
     /// A source with its resolved configuration.

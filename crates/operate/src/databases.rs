@@ -89,10 +89,11 @@ pub async fn diagnose(topology: &Topology, root: &Path) -> Vec<Check> {
 pub(crate) async fn check_plan(topology: &Topology, root: &Path, known: Catalogs, plan: &mut Plan) {
     for finding in findings_of(topology, root, sources(topology, None), known).await {
         let about = format!("connector/{}", finding.connectors[0]);
-        let start = format!("{about}/");
+        let step = if finding.impact == Impact::BlockingSnapshots { "snapshot" } else { "" };
+        let start = format!("{about}/{step}");
         match (finding.impact, plan.steps.iter().any(|step| step.id.starts_with(&start))) {
             (Impact::Repairable, true) => {}
-            (Impact::Blocking, true) => plan.problems.push(Problem {
+            (Impact::Blocking | Impact::BlockingSnapshots, true) => plan.problems.push(Problem {
                 about,
                 what: finding.headline(),
                 why: finding.why.to_owned(),
@@ -106,7 +107,7 @@ pub(crate) async fn check_plan(topology: &Topology, root: &Path, known: Catalogs
 
 impl DatabaseFinding {
     fn new(connectors: Vec<String>, Finding { impact, what, why, help }: Finding) -> Self {
-        let severity = if impact == Impact::Advisory { "warning" } else { "error" };
+        let severity = if matches!(impact, Impact::Advisory | Impact::BlockingSnapshots) { "warning" } else { "error" };
         Self { connectors, severity, what: harmless(&what), why, help: harmless(&help), impact }
     }
 
@@ -116,7 +117,7 @@ impl DatabaseFinding {
 
     /// Whether the database differs from what the manifest needs.
     pub fn is_error(&self) -> bool {
-        self.impact != Impact::Advisory
+        self.severity == "error"
     }
 
     fn headline(&self) -> String {

@@ -236,9 +236,10 @@ pub mod internal {
     pub use crate::resource::connector::catalog::{Catalogs, read_catalogs, take_observed_catalogs};
     pub use crate::resource::connector::risk::{LOST_DELETIONS, captures_changes};
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};
+    pub use crate::resource::connector::snapshot::deletion::require_reviewed_deletions;
     pub use crate::resource::connector::snapshot::model::{SnapshotFailure, StaleTables, TableSnapshot};
     pub use crate::resource::connector::snapshot::record::forget_snapshots;
-    pub use crate::resource::connector::snapshot::state::stale_tables;
+    pub use crate::resource::connector::snapshot::state::{stale_tables, store_fingerprints};
     pub use crate::resource::notice::methods::{backfill_available, database_notice, path_changed, store_changed};
     pub use crate::resource::selection::Selection;
     pub use crate::resource::selection::selector::Selector;

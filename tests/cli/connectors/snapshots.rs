@@ -1,5 +1,7 @@
 //! Breaks the stream of a source in each known way. One `apply` then makes its topics equal to its tables.
 
+mod harm;
+
 use std::collections::BTreeMap;
 
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use super::Settings;
 use crate::catalog::Catalog;
 use crate::finding::Finding;
-use crate::finding::Impact::{Advisory, Blocking};
+use crate::finding::Impact::{Advisory, Blocking, BlockingSnapshots};
 use crate::source::{Dialect, Source};
 use crate::table::{Column, Table};
 
@@ -15,22 +15,46 @@ const VARIABLES: [(&str, &str); 4] = [
     ("log_bin_compress", "OFF"),
 ];
 
+const LOCKING_ENGINES: [&str; 5] = ["MyISAM", "MRG_MyISAM", "Aria", "MEMORY", "CSV"];
+
 pub(crate) fn findings(catalog: &Catalog, settings: &Settings) -> Vec<Finding> {
-    let (user, host) = settings.account.rsplit_once('@').unwrap_or_default();
-    let account = format!("'{}'@'{host}'", user.replace('\'', "''"));
     let mut findings = server(&catalog.source, settings);
-    findings.extend(privileges(&catalog.source, settings, &account));
+    findings.extend(privileges(&catalog.source, settings));
     for table in catalog.tables() {
-        if catalog.source.value_columns(table).iter().any(|column| !column.is_readable) {
-            let what = format!("user {account} may not read table `{}`", table.name);
-            let help = format!("run `GRANT SELECT ON {} TO {account}`", table.quoted);
-            findings.push(Blocking.finding(what, "A snapshot fails.", help));
-        }
+        findings.extend(unreadable(&catalog.source, table, settings));
+        findings.extend(table_lock(&catalog.source, table));
         findings.extend(table.columns.iter().filter_map(|column| defect(&catalog.source, table, column)));
         findings.extend(versioning(table));
         findings.extend(cascade(table));
     }
     findings
+}
+
+pub(crate) fn unreadable(source: &Source, table: &Table, Settings { account, .. }: &Settings) -> Option<Finding> {
+    source.value_columns(table).iter().any(|column| !column.is_readable).then(|| {
+        let help = format!("run `GRANT SELECT ON {} TO {account}`", table.quoted);
+        Blocking.finding(format!("user {account} may not read table `{}`", table.name), "A snapshot fails.", help)
+    })
+}
+
+/// Finds a table whose engine locks it for every query, although the source is meant to take no locks.
+pub(crate) fn table_lock(source: &Source, table: &Table) -> Option<Finding> {
+    let engine = table.attributes.text("Create Table").split_once("\n) ENGINE=")?.1.split_whitespace().next()?;
+    (LOCKING_ENGINES.contains(&engine) && !takes_locks(source)).then(|| {
+        BlockingSnapshots.finding(
+            format!("table `{}` has the engine {engine}", table.name),
+            "A snapshot blocks its writers until all rows are read.",
+            format!(
+                "run `ALTER TABLE {} ENGINE = InnoDB`, or accept locks with `snapshot.locking.mode: minimal` in the \
+                 connector's `config`",
+                table.quoted
+            ),
+        )
+    })
+}
+
+fn takes_locks(source: &Source) -> bool {
+    source.mode("snapshot.locking.mode", "minimal") != "none"
 }
 
 fn server(source: &Source, settings: &Settings) -> Vec<Finding> {
@@ -56,21 +80,24 @@ fn server(source: &Source, settings: &Settings) -> Vec<Finding> {
     findings
 }
 
-fn privileges(source: &Source, settings: &Settings, account: &str) -> Vec<Finding> {
+fn privileges(source: &Source, settings: &Settings) -> Vec<Finding> {
+    let account = &settings.account;
     // Each privilege is followed by those that can replace it.
     let mut needed =
         vec![vec!["REPLICATION SLAVE", "REPLICATION REPLICA"], vec!["REPLICATION CLIENT", "BINLOG MONITOR", "SUPER"]];
-    if source.mode("snapshot.locking.mode", "minimal") != "none" {
+    if takes_locks(source) {
         needed.push(vec!["RELOAD", "FLUSH_TABLES", "LOCK TABLES"]);
     }
     needed.retain(|names| !names.iter().any(|name| settings.grants(name)));
     let missing = needed.iter().map(|names| names[0]).collect::<Vec<_>>().join(", ");
+    let undetected = "A truncated or recreated table is not detected.";
     let lacking = [
-        (!missing.is_empty()).then_some((Blocking, missing.as_str(), "The connector cannot start.")),
-        (!settings.grants("PROCESS")).then_some((Advisory, "PROCESS", "A truncated table is not detected.")),
+        (!missing.is_empty()).then_some((Blocking, missing.as_str(), "The connector cannot start.", "")),
+        (!settings.grants("PROCESS")).then_some((Advisory, "PROCESS", undetected, ", and then `topology apply`")),
     ];
-    let findings = lacking.into_iter().flatten().map(|(impact, names, why)| {
-        impact.finding(format!("user {account} lacks {names}"), why, format!("run `GRANT {names} ON *.* TO {account}`"))
+    let findings = lacking.into_iter().flatten().map(|(impact, names, why, then)| {
+        let help = format!("run `GRANT {names} ON *.* TO {account}`{then}");
+        impact.finding(format!("user {account} lacks {names}"), why, help)
     });
     findings.collect()
 }

@@ -15,7 +15,8 @@ pub(crate) fn findings(catalog: &Catalog, replication: &Replication) -> Vec<Find
     findings.extend(publication_options(catalog, replication).or_else(|| publication_tables(catalog, replication)));
     for table in catalog.tables() {
         findings.extend(logging(&catalog.source, table).or_else(|| large_values(table)));
-        findings.extend(visibility(&catalog.source, table, replication));
+        let visibility = [unreadable, row_security, row_filter];
+        findings.extend(visibility.iter().find_map(|check| check(&catalog.source, table, replication)));
     }
     findings
 }
@@ -153,22 +154,35 @@ fn large_values(table: &Table) -> Option<Finding> {
     })
 }
 
-/// Checks that a snapshot and the stream have the same rows and columns.
-fn visibility(source: &Source, table: &Table, replication: &Replication) -> Option<Finding> {
+pub(crate) fn unreadable(source: &Source, table: &Table, replication: &Replication) -> Option<Finding> {
     let Table { name, quoted, attributes, .. } = table;
-    let user = replication.settings.text("login");
-    if source.value_columns(table).iter().any(|column| !column.is_readable) {
-        let schema = attributes.text("namespace");
+    let (user, schema) = (replication.settings.text("login"), attributes.text("namespace"));
+    source.value_columns(table).iter().any(|column| !column.is_readable).then(|| {
         let help = format!("run `GRANT USAGE ON SCHEMA {schema} TO {user}; GRANT SELECT ON {quoted} TO {user}`");
-        return Some(Blocking.finding(format!("user `{user}` may not read table `{name}`"), "A snapshot fails.", help));
-    }
-    if attributes.is("hides_rows") {
-        return Some(Advisory.finding(
-            format!("table `{name}` has row-level security"),
-            "After a snapshot, its topic lacks the rows that the policies hide.",
-            format!("run `ALTER ROLE {user} BYPASSRLS`"),
-        ));
-    }
+        Blocking.finding(format!("user `{user}` may not read table `{name}`"), "A snapshot fails.", help)
+    })
+}
+
+/// Finds policies that can apply to the connector. Those of a partition do not apply to a query of its parent.
+pub(crate) fn row_security(source: &Source, table: &Table, replication: &Replication) -> Option<Finding> {
+    let user = replication.settings.text("login");
+    let reader = replication.slot(source).map(|slot| slot.text("login")).filter(|it| !it.is_empty() && *it != user);
+    let help = match reader {
+        _ if !table.attributes.is("has_policies") => return None,
+        Some(reader) => {
+            format!("log in as the connector does, as `{reader}`, so that the CLI can check its privileges")
+        }
+        None if table.attributes.is("hides_rows") => format!("run `ALTER ROLE {user} BYPASSRLS`"),
+        None if source.alters_sessions() => {
+            "remove `database.initial.statements` and the driver's `options`, which can change the role".to_owned()
+        }
+        None => return None,
+    };
+    let why = "A snapshot copies no row that the policies hide, and cannot tell which rows were deleted.";
+    Some(Advisory.finding(format!("table `{}` has row-level security", table.name), why, help))
+}
+
+fn row_filter(source: &Source, Table { name, .. }: &Table, replication: &Replication) -> Option<Finding> {
     replication.membership(source, name).filter(|member| member.is("is_filtered")).map(|_| {
         Advisory.finding(
             format!("the publication filters the rows or columns of table `{name}`"),

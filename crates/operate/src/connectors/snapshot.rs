@@ -89,6 +89,9 @@ pub(super) fn take(
     let tables = taken.map_err(|it| {
         Failure::environment(format!("the snapshot by connector `{name}` has not completed: {}", it.why)).help(it.help)
     })?;
+    for (table, result) in tables.iter().filter(|(_, result)| result.kept.is_some()) {
+        observer.notify(Event::Warning(&format!("warning: {table}: {result}")));
+    }
     Ok(SnapshotReport { format_version: FORMAT_VERSION, connector: name, tables })
 }
 

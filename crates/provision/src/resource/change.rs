@@ -256,7 +256,7 @@ impl Change {
             Self::DeleteTopic(change) => assessor.deletion(&change.topic),
             Self::SetUser(change) => Vec::from_iter(user::risk::lockout(change, assessor.observed)),
             Self::SetConnector(change) => connector::risk::risks(change),
-            Self::SnapshotTables(change) => Vec::from_iter(connector::snapshot::step::risk(change)),
+            Self::SnapshotTables(change) => connector::snapshot::step::risks(change),
             Self::SetMode(change) => Vec::from_iter(subject::risk::mode(change)),
             Self::CreateTopic(_)
             | Self::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_))

@@ -92,7 +92,7 @@ fn each_remedy_for_mariadb_resolves_its_finding() {
          SET GLOBAL binlog_format = MIXED, binlog_row_image = MINIMAL, log_bin_compress = ON"
     ));
     shop.capture("shop.t", "");
-    let expected = ["`MIXED`", "`MINIMAL`", "log_bin_compress", "SLAVE, REPLICATION CLIENT, RELOAD", "no table"];
+    let expected = ["`MIXED`", "`MINIMAL`", "log_bin_compress", "SLAVE, REPLICATION CLIENT ON", "no table"];
     mariadb.query(&shop.remedies(&expected).join(";"));
     mariadb.query("GRANT INSERT ON t TO reader");
     mariadb.query(&shop.remedies(&["may not read", "no primary key"]).join(";"));

@@ -130,7 +130,7 @@ impl Comparison<'_> {
         if seen.is_some() || connect.sources.get(name).is_some_and(|it| it.has_existed) {
             snapshot::step::add_topic_risks(name, topics, &mut findings.steps);
         }
-        let step = snapshot::step::plan(name, &self.desired.connectors, connect)?;
+        let step = snapshot::step::plan(name, &self.desired.connectors, self.observed)?;
         let (why, help) = if self.not_owned(name).is_some() {
             (
                 "This manifest does not own it, so `apply` takes no snapshot.",

@@ -32,6 +32,8 @@ const RESELECT: &[(&str, &str)] =
     &[("type", "io.debezium.processors.reselect.ReselectColumnsPostProcessor"), ("reselect.null.values", "false")];
 
 const MYSQL: &[(&str, &str)] = &[
+    // The default locks the whole server, until the snapshot ends if a query is running.
+    ("snapshot.locking.mode", "none"),
     ("include.schema.changes", "false"),
     ("bigint.unsigned.handling.mode", "precise"),
     ("enable.time.adjuster", "false"),
@@ -75,8 +77,24 @@ pub(super) fn expand(topology: &Topology, connector: &Connector, capture: &Captu
         extension(("post.processors", "reselect"), "post.processors.reselect.", RESELECT, config);
     } else {
         config.add_all("", MYSQL);
+        read_committed(config);
         config.add("database.server.id", &number.to_string());
         extension(("converters", "boolean"), "boolean.", BOOLEANS, config);
+    }
+}
+
+/// Makes a snapshot without locks read the rows after it has read its position in the log.
+///
+/// Debezium lists the tables first, in the same transaction. With `REPEATABLE READ`, MySQL 8 fixes its view of the rows
+/// there, and the changes between that view and the position would be lost.
+fn read_committed(config: &mut Expansion) {
+    const KEY: &str = "database.initial.statements";
+    const STATEMENT: &str = "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED";
+    let written = config.get(KEY).unwrap_or_default();
+    let is_lockless = config.get("snapshot.locking.mode").is_some_and(|mode| mode.eq_ignore_ascii_case("none"));
+    if is_lockless && !written.contains(STATEMENT) {
+        let statements = if written.is_empty() { STATEMENT.to_owned() } else { format!("{STATEMENT};{written}") };
+        config.replace(KEY, &statements);
     }
 }
 

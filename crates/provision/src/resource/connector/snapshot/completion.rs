@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use topology::Topology;
 use topology::ir::Connector;
 
+use super::deletion::RowDeletion;
 use super::model::{CaptureTopics, SnapshotFailure, TableSnapshot};
 use super::notifications::SnapshotPhase;
 use super::record::{SnapshotRequest, SnapshotTrigger, Suspension};
-use super::request::Snapshot;
-use super::sweep::TableLog;
-use super::watch::SnapshotWatch;
+use super::request::{POLL_INTERVAL, Snapshot};
+use super::sweep::{RowKey, TableLog};
+use super::watch::{DELIVERY_TIMEOUT, SnapshotWatch};
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
+use crate::client::poll::Polling;
 use crate::resource::connector::client::ConnectClient;
 use crate::resource::connector::status::ConnectorState;
 
@@ -102,13 +104,15 @@ impl Snapshot<'_> {
         Ok(results)
     }
 
-    /// Sweeps and records the tables whose rows have all arrived.
+    /// Sweeps and records the tables whose rows have all arrived. Fails afterwards if rows had to stay undecided.
     async fn finish(
         &mut self,
         request: &SnapshotRequest,
         watch: SnapshotWatch,
         results: &mut BTreeMap<String, TableSnapshot>,
     ) -> Result<(), SnapshotFailure> {
+        let mut refusals = Vec::new();
+        let mut polling = Polling::every(POLL_INTERVAL).timeout(DELIVERY_TIMEOUT);
         for (table, mut log) in watch.logs {
             let Some(&rows) = watch.notifications.rows.get(&table) else { continue };
             let is_whole = match request.trigger {
@@ -121,25 +125,45 @@ impl Snapshot<'_> {
             (self.progress)(&format!("looking for the deleted rows of {table}"));
             let result = results.entry(table.clone()).or_default();
             result.rows = rows;
-            // A row that such a statement does not select may still exist.
-            let mut partial = self.setting("snapshot.select.statement.overrides").split(',');
-            if !partial.any(|name| name.trim().replace(['"', '`'], "").eq_ignore_ascii_case(&table)) {
-                result.tombstones += Box::pin(self.sweep(&mut log)).await?;
+            let mut unseen = log.unseen_rows(self.cluster).await?;
+            if !unseen.is_empty() {
+                let requested = &request.tables[&table];
+                match Box::pin(self.deletion(&table, requested, rows.saturating_sub(log.rows))).await? {
+                    RowDeletion::Allowed => result.tombstones += Box::pin(self.sweep(&mut log, unseen)).await?,
+                    RowDeletion::Partial => result.kept = Some(unseen.len() as u64),
+                    RowDeletion::AfterRepetition => continue,
+                    RowDeletion::Refused(SnapshotFailure { why, help }) => {
+                        // The stream delivers the deletions that were made while the snapshot started.
+                        log.retain_unseen(self.cluster, &mut unseen).await?;
+                        while !unseen.is_empty() && polling.wait().await {
+                            log.retain_unseen(self.cluster, &mut unseen).await?;
+                        }
+                        if !unseen.is_empty() {
+                            let count = unseen.len();
+                            let why = format!(
+                                "{table}: {rows} read, {count} only in the topic and not deleted, because {why}"
+                            );
+                            refusals.push(SnapshotFailure { why, help });
+                            continue;
+                        }
+                    }
+                }
             }
             if !log.has_raced {
                 self.tables.remove(&table);
                 self.record.completed.insert(table.clone(), request.tables[&table].identity.clone());
             }
         }
-        self.save().await
+        self.save().await?;
+        let joined = |one: SnapshotFailure, next: SnapshotFailure| SnapshotFailure {
+            why: format!("{}; {}", one.why, next.why),
+            ..one
+        };
+        refusals.into_iter().reduce(joined).map_or(Ok(()), Err)
     }
 
     /// Deletes the rows that are only in the topic, and returns their number.
-    async fn sweep(&mut self, log: &mut TableLog) -> Result<u64, SnapshotFailure> {
-        let rows = log.unseen_rows(self.cluster).await?;
-        if rows.is_empty() {
-            return Ok(0);
-        }
+    async fn sweep(&mut self, log: &mut TableLog, rows: Vec<RowKey>) -> Result<u64, SnapshotFailure> {
         self.record.suspension = Some(Suspension::Sweep);
         self.save().await?;
         let deleted = async {

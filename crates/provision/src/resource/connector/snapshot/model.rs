@@ -1,6 +1,6 @@
 //! The tables of a source, the step that takes their snapshot, and its results.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -36,6 +36,12 @@ pub struct SnapshotTables {
     pub tables: BTreeMap<String, String>,
     /// Whether the offsets are deleted first, because the source cannot continue from them.
     pub resets_offsets: bool,
+    /// The tables whose topics exist, and for which the plan therefore shows that rows can be deleted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) may_delete: BTreeSet<String>,
+    /// The tables from whose topics this run must delete nothing.
+    #[serde(skip)]
+    pub(super) unreviewed: BTreeSet<String>,
     pub(super) topics: CaptureTopics,
     pub(super) definition: ConnectorDefinition,
 }
@@ -48,6 +54,9 @@ pub struct TableSnapshot {
     pub rows: u64,
     /// The number of keys that were only in the topic.
     pub tombstones: u64,
+    /// The number of keys that it has not seen, and has not deleted because the source copies only some rows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept: Option<u64>,
 }
 
 /// Why a snapshot has not completed.
@@ -83,7 +92,8 @@ impl SnapshotTables {
 
 impl fmt::Display for TableSnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} read, {} deleted", self.rows, self.tombstones)
+        write!(f, "{} read, {} deleted", self.rows, self.tombstones)?;
+        self.kept.map_or(Ok(()), |kept| write!(f, ", {kept} kept because the source does not copy every row"))
     }
 }
 

@@ -68,6 +68,9 @@ pub(super) struct RequestedTable {
     pub(super) identity: TableIdentity,
     /// The end offset of each partition before the snapshot.
     pub(super) starts: Vec<i64>,
+    /// Whether the database was known to show the source all rows at that time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_visible: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -119,6 +122,11 @@ impl SourceRecord {
 }
 
 impl TableIdentity {
+    /// Whether the table's definition is known, but not its files.
+    pub(super) fn lacks_storage(&self) -> bool {
+        self.fingerprint.as_deref().is_some_and(|it| !Catalog::has_storage(it))
+    }
+
     /// Why a snapshot with this identity no longer holds.
     pub(super) fn change(&self, now: &Self) -> Option<&'static str> {
         if self.topic_id != now.topic_id {
@@ -143,6 +151,9 @@ mod tests {
         );
         let (name, record) = SourceRecord::parse(key, value.as_bytes()).unwrap();
         assert_eq!(record.entry(&name), (key.to_vec(), Some(value.as_bytes().to_vec())));
+        let visible = value.replace("[0,7]", r#"[0,7],"is_visible":true"#);
+        let (_, record) = SourceRecord::parse(key, visible.as_bytes()).unwrap();
+        assert!(record.request.unwrap().tables["s.b"].is_visible);
         let later = value.replacen('1', "2", 1);
         assert_eq!(SourceRecord::parse(key, later.as_bytes()), Some((name, SourceRecord::default())));
     }

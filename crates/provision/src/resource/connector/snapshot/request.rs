@@ -22,7 +22,7 @@ use crate::client::connection::Connection;
 use crate::client::poll::Polling;
 use crate::model::error::Error;
 use crate::resource::connector::catalog;
-use crate::resource::connector::client::ConnectClient;
+use crate::resource::connector::client::{ConnectClient, RawConfig};
 use crate::resource::connector::observe::NO_WORKERS;
 use crate::resource::connector::status::{ConnectorState, ConnectorStatus};
 
@@ -41,6 +41,8 @@ pub(super) struct Snapshot<'a> {
     pub(super) config: SourceConfig,
     /// The tables that are not in sync yet.
     pub(super) tables: BTreeSet<String>,
+    /// The tables from whose topics it must delete nothing.
+    pub(super) unreviewed: BTreeSet<String>,
     pub(super) record: SourceRecord,
     /// The record as it was last read or written.
     stored: Option<SourceRecord>,
@@ -56,8 +58,20 @@ impl<'a> Snapshot<'a> {
     ) -> Result<Self, SnapshotFailure> {
         let client =
             ConnectClient::of(connection)?.ok_or_else(|| SnapshotFailure::new(NO_WORKERS, "start a worker"))?;
-        let record = SourceRecord::default();
-        Ok(Self { cluster, connection, client, name, topics, config, tables, record, stored: None, progress })
+        let (unreviewed, record) = (BTreeSet::new(), SourceRecord::default());
+        Ok(Self {
+            cluster,
+            connection,
+            client,
+            name,
+            topics,
+            config,
+            tables,
+            unreviewed,
+            record,
+            stored: None,
+            progress,
+        })
     }
 
     pub(super) async fn load(&mut self) -> Result<(), Error> {
@@ -100,6 +114,8 @@ impl<'a> Snapshot<'a> {
 
     /// Deletes the offsets, so that the source starts with a snapshot of all tables.
     pub(super) async fn reset(&mut self) -> Result<(), SnapshotFailure> {
+        self.require_no_locks().await?;
+        self.require_no_obstacle(self.catalog().await.as_ref())?;
         self.load().await?;
         self.record = SourceRecord { suspension: Some(Suspension::Reset), ..SourceRecord::default() };
         self.save().await?;
@@ -133,6 +149,7 @@ impl<'a> Snapshot<'a> {
 
     /// Sends the signal for a snapshot, to a source that is not taking one.
     pub(super) async fn signal(&mut self) -> Result<SnapshotRequest, SnapshotFailure> {
+        self.require_no_locks().await?;
         let catalog = self.publish().await?;
         let request = self.starting_now(SnapshotTrigger::Signal, catalog.as_ref()).await?;
         let patterns: Vec<String> = self.tables.iter().map(|table| format!(r"\Q{table}\E")).collect();
@@ -152,11 +169,7 @@ impl<'a> Snapshot<'a> {
         let mut polling = Polling::every(POLL_INTERVAL * 2).timeout(START_TIMEOUT);
         loop {
             let catalog = self.catalog().await;
-            let is_missing = |table: &&String| catalog.as_ref().is_some_and(|it| it.fingerprint(table).is_none());
-            if let Some(table) = self.tables.iter().find(is_missing) {
-                let why = format!("the database has no table `{table}`");
-                return Err(SnapshotFailure::new(why, "create it, or remove it from `tables`"));
-            }
+            self.require_no_obstacle(catalog.as_ref())?;
             let Some(table) = self.unpublished(catalog.as_ref()) else { return Ok(catalog) };
             if self.setting("publication.autocreate.mode") != "filtered" || !polling.wait().await {
                 let remedy = format!("run `ALTER PUBLICATION {} ADD TABLE {table}`", self.setting("publication.name"));
@@ -166,6 +179,29 @@ impl<'a> Snapshot<'a> {
                 self.call(ConnectClient::restart_all).await?;
             }
         }
+    }
+
+    fn require_no_obstacle(&self, catalog: Option<&Catalog>) -> Result<(), SnapshotFailure> {
+        let obstacle = self.tables.iter().find_map(|table| catalog?.snapshot_obstacle(table));
+        obstacle.map_or(Ok(()), |finding| Err(SnapshotFailure::new(finding.what, &finding.help)))
+    }
+
+    /// Fails if the workers have a configuration of an earlier release, with which Debezium locks the server.
+    async fn require_no_locks(&self) -> Result<(), SnapshotFailure> {
+        const KEY: &str = "snapshot.locking.mode";
+        if self.setting(KEY) != "none" || self.deployed().await?.get(KEY).is_some_and(|mode| mode == "none") {
+            return Ok(());
+        }
+        Err(SnapshotFailure {
+            why: format!("the deployed source lacks `{KEY}: none`, so it would block the writers of the database"),
+            help: "update the source with `topology apply`, or deploy a new export; then run the command again"
+                .to_owned(),
+        })
+    }
+
+    /// The configuration that the workers have. It may contain secrets.
+    pub(super) async fn deployed(&self) -> Result<RawConfig, Error> {
+        Ok(self.call(ConnectClient::info).await?.map(|info| info.config).unwrap_or_default())
     }
 
     /// The notification offset is read last, so that no row of a later snapshot precedes the start of its table.
@@ -184,7 +220,8 @@ impl<'a> Snapshot<'a> {
                 let partitions = seen.get(topic).map_or(1, |it| it.partitions as usize);
                 let starts = end_offsets(self.cluster, topic, partitions).await?;
                 let identity = TableIdentity { topic_id: id(topic), fingerprint: fingerprint(catalog, table) };
-                tables.insert(table.clone(), RequestedTable { identity, starts });
+                let is_visible = !self.can_hide_rows() || catalog.is_some_and(|it| it.hidden_rows(table).is_none());
+                tables.insert(table.clone(), RequestedTable { identity, starts, is_visible });
             }
         }
         let notifications_from = self.cluster.end_offset(notifications, 0).await?;
@@ -213,7 +250,12 @@ impl<'a> Snapshot<'a> {
 
     /// `None` if this process cannot reach the database.
     pub(super) async fn catalog(&self) -> Option<Catalog> {
-        Box::pin(catalog::read(self.connection, vec![(self.name, &self.config)])).await.remove(self.name)?.ok()
+        self.read_catalog().await.ok()
+    }
+
+    pub(super) async fn read_catalog(&self) -> Result<Catalog, String> {
+        let mut catalogs = Box::pin(catalog::read(self.connection, vec![(self.name, &self.config)])).await;
+        catalogs.remove(self.name).expect("every source has a result")
     }
 
     fn unpublished(&self, catalog: Option<&Catalog>) -> Option<&String> {

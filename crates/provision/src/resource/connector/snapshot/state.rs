@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use topology::Topology;
 
 use super::model::{CaptureTopics, StaleTables};
-use super::record::{self, SourceRecord, Suspension, TableIdentity};
+use super::record::{self, STORE, SourceRecord, Suspension, TableIdentity};
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::model::config::Override;
 use crate::model::error::Error;
 use crate::resource::connector::catalog;
 use crate::resource::connector::model::{DesiredConnector, ObservedConnect};
-use crate::resource::state::Desired;
+use crate::resource::state::{Desired, Observed};
 use crate::resource::topic::model::ObservedTopic;
 
 /// What is known of the past of a source.
@@ -29,6 +29,9 @@ pub(crate) struct SourceState {
     pub(super) has_slot: Option<bool>,
     /// Whether an interrupted command has stopped or paused it.
     pub(crate) is_left_suspended: bool,
+    /// The fingerprints of the tables in sync whose files have become known since their snapshot, as after a grant.
+    #[serde(skip)]
+    new_fingerprints: BTreeMap<String, String>,
 }
 
 /// The tables that are not in sync, for each of the named sources.
@@ -45,6 +48,31 @@ pub async fn stale_tables(
     let sources = all.iter().filter(|(name, it)| it.capture.is_some() && names.contains(&name.as_str())).collect();
     let states = Box::pin(read(connection, sources)).await?;
     Ok(states.into_iter().map(|(name, state)| (name, state.stale)).collect())
+}
+
+/// Stores the files of tables that have become known without a snapshot, so that a later truncation is detected.
+///
+/// # Errors
+///
+/// If the records cannot be read or written. Sends no request if there is nothing to store.
+pub async fn store_fingerprints(connection: &Connection, observed: &Observed) -> Result<(), Error> {
+    let sources: Vec<_> = observed.connect.sources.iter().filter(|(_, it)| !it.new_fingerprints.is_empty()).collect();
+    if sources.is_empty() {
+        return Ok(());
+    }
+    let cluster = Box::pin(Cluster::connect(connection)).await?;
+    let mut records = record::read_all(&cluster).await?;
+    for (name, state) in sources {
+        // A change of the record would end a snapshot that another command is taking.
+        let Some(mut record) = records.remove(name).filter(|it| it.request.is_none() && it.suspension.is_none()) else {
+            continue;
+        };
+        for (table, identity) in record.completed.iter_mut().filter(|(_, it)| it.lacks_storage()) {
+            identity.fingerprint = state.new_fingerprints.get(table).cloned().or(identity.fingerprint.take());
+        }
+        Box::pin(cluster.append(vec![record.entry(name)], STORE)).await?;
+    }
+    Ok(())
 }
 
 /// The tables that are not in sync, as `drift` shows them: the name of the source, a setting and its change.
@@ -112,10 +140,15 @@ impl SourceFacts<'_> {
         let stale = |(table, topic): (&String, &String)| {
             Some((table.clone(), lost.or_else(|| self.why_stale(table, topic))?.to_owned()))
         };
+        let stale: StaleTables = self.capture.tables.iter().filter_map(stale).collect();
+        let incomplete =
+            self.record.completed.iter().filter(|(table, it)| it.lacks_storage() && !stale.contains_key(*table));
+        let fingerprints = incomplete.filter_map(|(table, _)| Some((table.clone(), self.catalog?.fingerprint(table)?)));
         SourceState {
             has_existed: true,
             has_slot: self.has_slot(),
-            stale: self.capture.tables.iter().filter_map(stale).collect(),
+            new_fingerprints: fingerprints.filter(|(_, it)| Catalog::has_storage(it)).collect(),
+            stale,
             lost_position: lost.map(str::to_owned),
             is_left_suspended: self.record.suspension.is_some(),
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use topology::ir::{ConfigText, ConnectorKind, DatabaseKind};
 
-use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig};
+use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig, StaleTables};
 use super::record::{self, STORE};
 use super::request::Snapshot;
 use crate::client::cluster::Cluster;
@@ -17,6 +17,7 @@ use crate::resource::connector::diff::problem;
 use crate::resource::connector::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, SetConnector};
 use crate::resource::connector::{risk, sink};
 use crate::resource::journal::{Event, Journal};
+use crate::resource::state::Observed;
 use crate::resource::step::Step;
 use crate::text::{Paint, attributes, line};
 
@@ -56,11 +57,8 @@ const LOST_POSITION: [&str; 4] = [
 ];
 
 /// The snapshot that a source needs once it has its declared definition.
-pub(crate) fn plan(
-    name: &str,
-    declared: &BTreeMap<String, DesiredConnector>,
-    connect: &ObservedConnect,
-) -> Option<Step> {
+pub(crate) fn plan(name: &str, declared: &BTreeMap<String, DesiredConnector>, observed: &Observed) -> Option<Step> {
+    let connect = &observed.connect;
     let topics = declared.get(name)?.capture.clone()?;
     let definition = connect.target(name)?.clone();
     let state = connect.sources.get(name)?;
@@ -79,9 +77,17 @@ pub(crate) fn plan(
         let why = lost.map(str::to_owned).or_else(broken).or_else(|| state.stale.get(table).cloned());
         Some((table.clone(), why.or_else(|| why_needed((name, table), declared, connect))?))
     };
-    let tables = topics.tables.keys().filter_map(reason).collect();
-    let change =
-        SnapshotTables { connector: name.to_owned(), tables, resets_offsets: lost.is_some(), topics, definition };
+    let tables: StaleTables = topics.tables.keys().filter_map(reason).collect();
+    let may_delete = tables.keys().filter(|table| observed.topics.contains_key(&topics.tables[*table]));
+    let change = SnapshotTables {
+        connector: name.to_owned(),
+        may_delete: may_delete.cloned().collect(),
+        unreviewed: BTreeSet::new(),
+        tables,
+        resets_offsets: lost.is_some(),
+        topics,
+        definition,
+    };
     let id = format!("connector/{name}/snapshot");
     let risks = Vec::from_iter(risk::unpublished(&change.definition).filter(|_| state.has_slot.is_none()));
     (!change.tables.is_empty())
@@ -149,16 +155,23 @@ pub(crate) fn write(text: &mut String, change: &SnapshotTables, paint: Paint) {
     attributes(text, change.tables.iter().map(|(table, why)| (table.as_str(), why.clone())));
 }
 
-pub(crate) fn risk(change: &SnapshotTables) -> Option<Risk> {
-    let text = if change.resets_offsets {
-        "Its offsets are deleted. Consumers get every row again, and a tombstone for each deleted row, but not the \
-         changes in between."
-    } else if change.tables.len() < change.topics.tables.len() {
-        "The changes of its other tables wait until the snapshot ends."
+/// A deletion is no stake of the plan, because a strict run must still take a snapshot that deletes nothing.
+pub(crate) fn risks(change: &SnapshotTables) -> Vec<Risk> {
+    let disruption = if change.resets_offsets {
+        Some("Its offsets are deleted. Consumers get every row again, but not the changes in between.")
     } else {
-        return None;
+        (change.tables.len() < change.topics.tables.len())
+            .then_some("The changes of its other tables wait until the snapshot ends.")
     };
-    Some(Risk::disruption(text.to_owned()))
+    let topics: Vec<&str> =
+        change.may_delete.iter().filter_map(|it| Some(change.topics.tables.get(it)?.as_str())).collect();
+    let deletion = (!topics.is_empty()).then(|| {
+        format!(
+            "It deletes each row of `{}` that the database no longer has. Consumers and sinks get a tombstone for it.",
+            topics.join("`, `")
+        )
+    });
+    disruption.map(str::to_owned).into_iter().chain(deletion).map(Risk::disruption).collect()
 }
 
 /// The snapshots among the steps of a plan.
@@ -268,6 +281,7 @@ impl SnapshotTables {
         progress: &(dyn Fn(&str) + Sync),
     ) -> Result<String, SnapshotFailure> {
         let mut snapshot = self.open(target, progress)?;
+        snapshot.unreviewed.clone_from(&self.unreviewed);
         if self.resets_offsets {
             Box::pin(snapshot.reset()).await?;
         } else {

@@ -17,7 +17,7 @@ use crate::model::error::Error;
 /// The number of tombstones in flight.
 const BATCH: usize = 10_000;
 
-type RowKey = (i32, Vec<u8>);
+pub(super) type RowKey = (i32, Vec<u8>);
 
 /// The records of a table's topic since a snapshot started.
 pub(super) struct TableLog {
@@ -77,10 +77,16 @@ impl TableLog {
         Ok(Vec::from_iter(rows))
     }
 
-    /// Writes a tombstone for each of these rows that still has had no record, and returns their number.
-    pub(super) async fn delete(&mut self, cluster: &Cluster, mut rows: Vec<RowKey>) -> Result<u64, Error> {
+    /// Removes the rows that have had a record by now.
+    pub(super) async fn retain_unseen(&mut self, cluster: &Cluster, rows: &mut Vec<RowKey>) -> Result<(), Error> {
         self.catch_up(cluster).await?;
         rows.retain(|(_, key)| !self.has_seen(key));
+        Ok(())
+    }
+
+    /// Writes a tombstone for each of these rows that still has had no record, and returns their number.
+    pub(super) async fn delete(&mut self, cluster: &Cluster, mut rows: Vec<RowKey>) -> Result<u64, Error> {
+        self.retain_unseen(cluster, &mut rows).await?;
         for batch in rows.chunks(BATCH) {
             let tombstone =
                 |(partition, key): &RowKey| Record::tombstone(self.topic.as_str(), key.clone()).partition(*partition);

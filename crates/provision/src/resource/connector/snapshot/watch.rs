@@ -19,7 +19,7 @@ use crate::client::poll::Polling;
 use crate::resource::connector::client::ConnectClient;
 
 /// How long the last rows may take to arrive.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a snapshot may make no progress. The tasks of a lost worker stay unassigned for half of it.
 const STALL_TIMEOUT: Duration = Duration::from_mins(10);
 /// How long the workers may be unreachable.
