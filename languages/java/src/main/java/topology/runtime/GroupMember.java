@@ -190,7 +190,7 @@ final class GroupMember implements ConsumerRebalanceListener {
         boolean isAnyPaused = false;
         boolean isAnyStale = false;
         tasks.values().forEach(PartitionTask::settle);
-        unreadable.retain(tasks);
+        unreadable.retain(tasks, now);
         backpressure.update(tasks.values(), cluster.ends, now);
         for (PartitionTask task : List.copyOf(tasks.values())) {
             if (task.prefetch == Prefetch.DROPPED) {

@@ -2,11 +2,17 @@
 //
 // A batch that expires during its first attempt leaves a gap in the sequence numbers. The client does not notice, so
 // the brokers would refuse the next batch until it expires too. The client is replaced only while it has no record.
+//
+// The flush of older clients returns when a batch is split, before its parts have results (KAFKA-19479), so the records
+// are counted here. The client's metric of splits changes too late to show that.
 
 package topology.runtime;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -15,6 +21,7 @@ import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.Producer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.errors.InterruptException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +30,10 @@ final class KafkaTransport implements Sender.Transport, AutoCloseable {
     private final ClusterWatch.View cluster;
     private final int maxRecordBytes;
     private final Lock lock = new ReentrantLock();
+    /** For each period between two flushes, the number of its records without a result. */
+    private final List<AtomicInteger> earlierPeriods = new ArrayList<>();
+
+    private volatile AtomicInteger period = new AtomicInteger();
     private volatile Producer<byte[], byte[]> producer;
     private volatile boolean hasExpired;
     /** Whether the next send replaces the client. */
@@ -44,12 +55,53 @@ final class KafkaTransport implements Sender.Transport, AutoCloseable {
 
     @Override
     public Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record, Callback callback) {
-        return usable().send(record, callback);
+        AtomicInteger waiting = countRecord();
+        try {
+            return usable().send(record, (metadata, error) -> {
+                try {
+                    callback.onCompletion(metadata, error);
+                } finally {
+                    waiting.decrementAndGet();
+                }
+            });
+        } catch (RuntimeException | Error e) {
+            waiting.decrementAndGet();
+            throw e;
+        }
+    }
+
+    private AtomicInteger countRecord() {
+        while (true) {
+            AtomicInteger waiting = period;
+            waiting.incrementAndGet();
+            if (waiting == period) {
+                return waiting;
+            }
+            // A concurrent flush has ended the period, and may have found it empty.
+            waiting.decrementAndGet();
+        }
     }
 
     @Override
     public void flush() {
+        List<AtomicInteger> periods = endPeriod();
         producer.flush();
+        while (periods.stream().anyMatch(waiting -> waiting.get() > 0)) {
+            try {
+                Thread.sleep(1);
+            } catch (InterruptedException e) {
+                throw new InterruptException("interrupted while flushing", e);
+            }
+            producer.flush();
+        }
+    }
+
+    /** Returns the periods that still have records. */
+    private synchronized List<AtomicInteger> endPeriod() {
+        earlierPeriods.add(period);
+        period = new AtomicInteger();
+        earlierPeriods.removeIf(waiting -> waiting.get() <= 0);
+        return List.copyOf(earlierPeriods);
     }
 
     @Override

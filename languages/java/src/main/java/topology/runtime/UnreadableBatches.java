@@ -19,6 +19,8 @@ final class UnreadableBatches {
     private static final Pattern CODECS = Pattern.compile("(?i)zstd|snappy|lz4|jpountz");
     private static final String INSTALL =
             "put the codec's JAR on the class path, and let it load its native code from `java.io.tmpdir`";
+    /** A batch is gone if its next fetch has not failed for this long. An idle partition shows that in no other way. */
+    private static final long GONE_AFTER_NANOS = Duration.ofSeconds(10).toNanos();
 
     private static final class Batch {
         final long offset;
@@ -88,13 +90,15 @@ final class UnreadableBatches {
         return batch != null && now - batch.retryAt < 0;
     }
 
-    /** Forgets the batches that have been read, or whose task has ended. */
-    void retain(Map<TopicPartition, PartitionTask> tasks) {
+    /** Forgets the batches that have been read or are gone, or whose task has ended. */
+    void retain(Map<TopicPartition, PartitionTask> tasks, long now) {
         batches.entrySet().removeIf(entry -> {
             PartitionTask task = entry.getKey();
-            boolean isOver = tasks.get(task.partition) != task || task.end() > entry.getValue().offset;
+            Batch batch = entry.getValue();
+            boolean isGone = now - batch.retryAt > GONE_AFTER_NANOS;
+            boolean isOver = isGone || tasks.get(task.partition) != task || task.end() > batch.offset;
             if (isOver) {
-                entry.getValue().stall.close();
+                batch.stall.close();
             }
             return isOver;
         });

@@ -4,6 +4,7 @@ package topology.runtime;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
@@ -182,6 +183,24 @@ class GroupMemberTest {
         await(() -> !member.isAlive());
         assertTrue(context.reasons().get(0).matches("(?s)failed: record at in.*NoClassDefFoundError: Driver.*"));
         assertEquals(List.of(), commits);
+    }
+
+    @Test
+    void anIdlePartitionIsReadyAgainOnceNoBatchFails() {
+        Connection connection = Connection.of(Map.of("TOPOLOGY_BOOTSTRAP_SERVERS", "unused:1"));
+        ConsumerService service = copying(OnError.Then.STOP);
+        Pipeline pipeline = new Pipeline(service, context, Connection.Namespace.NONE, connection.registry);
+        PollLoop loop = new PollLoop(context, Runnable::run);
+        PartitionTask.Resources resources = new PartitionTask.Resources(pipeline, producer, loop, Runnable::run, null);
+        Map<TopicPartition, PartitionTask> tasks =
+                Map.of(PARTITION, new PartitionTask(resources, PARTITION, null, 0, 0));
+        UnreadableBatches batches = new UnreadableBatches(context);
+        long start = System.nanoTime();
+        batches.addAny(tasks.values(), new NoClassDefFoundError("zstd"));
+        batches.retain(tasks, start + Duration.ofSeconds(10).toNanos());
+        assertTrue(context.reasons().toString().contains("cannot be decompressed"));
+        batches.retain(tasks, System.nanoTime() + Duration.ofSeconds(12).toNanos());
+        assertFalse(context.reasons().toString().contains("cannot be decompressed"));
     }
 
     @Test

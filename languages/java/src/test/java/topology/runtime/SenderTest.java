@@ -88,6 +88,28 @@ class SenderTest {
     }
 
     @Test
+    void aFlushWaitsForThePartsOfASplitBatch() {
+        MockProducer<byte[], byte[]> splitting =
+                new MockProducer<>(false, null, new ByteArraySerializer(), new ByteArraySerializer()) {
+                    @Override
+                    public void flush() {
+                        // The first flush ends at the split, and a part then fails.
+                        flushesBegun.release();
+                        if (flushesBegun.availablePermits() > 1) {
+                            errorNext(new RecordTooLargeException("too large"));
+                        }
+                    }
+                };
+        Sender sender = unconnected(Sender.Callers.APPLICATION, Duration.ZERO);
+        sender.open(transport(() -> splitting));
+        sender.queue(OUT, "split", VALUE, null);
+        assertThrows(SendException.class, sender::flush);
+        flushesBegun.drainPermits();
+        sender.flush();
+        assertEquals(1, flushesBegun.availablePermits());
+    }
+
+    @Test
     void aLostRecordFailsNoSendOfAnApplicationButTheFlushOfItsCaller() {
         Sender sender = connected(Sender.Callers.APPLICATION);
         sender.queue(OUT, "lost", VALUE, null);
