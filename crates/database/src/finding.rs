@@ -16,6 +16,8 @@ pub struct Finding {
     pub why: &'static str,
     /// What to do.
     pub help: String,
+    /// The table whose snapshots it blocks, if any.
+    pub blocked_table: Option<String>,
 }
 
 /// How serious a finding is.
@@ -23,7 +25,7 @@ pub struct Finding {
 pub enum Impact {
     /// The connector fails or writes wrong data, so it should not be deployed.
     Blocking,
-    /// A snapshot would harm the database, so none may be taken.
+    /// A snapshot of one table would harm the database, so none may be taken.
     BlockingSnapshots,
     /// The database has changed, and `apply` repairs the effect.
     Repairable,
@@ -36,7 +38,7 @@ pub enum Impact {
 impl Impact {
     /// A finding with this impact.
     pub fn finding(self, what: String, why: &'static str, help: impl Into<String>) -> Finding {
-        Finding { impact: self, what, why, help: help.into() }
+        Finding { impact: self, what, why, help: help.into(), blocked_table: None }
     }
 }
 

@@ -8,8 +8,6 @@ use regex_lite::Regex;
 use crate::session::Error;
 use crate::table::{Column, Table};
 
-const SESSION_KEYS: [&str; 3] = ["database.initial.statements", "database.options", "driver.options"];
-
 /// The kind of database that a connector's class reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dialect {
@@ -35,18 +33,20 @@ pub struct Source {
 }
 
 impl Source {
+    /// The keys of which only the presence matters, so their values need not be resolved.
+    pub const SESSION_KEYS: [&str; 3] = ["database.initial.statements", "database.options", "driver.options"];
+
     /// Whether a key of the configuration is needed. The others may have secrets that only a worker can resolve.
     pub fn needs(key: &str) -> bool {
         const PREFIXES: [&str; 4] = ["column.", "message.key.", "slot.", "publication."];
         crate::session::LOGIN_KEYS.contains(&key)
             || PREFIXES.iter().any(|prefix| key.starts_with(prefix))
             || key.rsplit('.').next() == Some("mode")
-            || SESSION_KEYS.contains(&key)
     }
 
     /// Whether the connector's sessions can have another role or other settings than those of the CLI.
     pub(crate) fn alters_sessions(&self) -> bool {
-        SESSION_KEYS.iter().any(|key| self.setting(key).is_some())
+        Self::SESSION_KEYS.iter().any(|key| self.setting(key).is_some())
     }
 
     /// A source with its resolved configuration.

@@ -1,7 +1,7 @@
 //! Connects to a database with OpenSSL, so that the CLI accepts the certificates that `psql` and `mysql` accept.
 //!
-//! The driver's own support for OpenSSL reads only the first certificate of a bundle and only PKCS #8 keys, and always
-//! trusts the system's CAs. The driver therefore connects to a loopback port, and one task relays that connection.
+//! The driver's own support for OpenSSL reads only the first certificate of a bundle and only PKCS #8 keys. The
+//! driver therefore connects to a loopback port, and one task relays that connection.
 //! `trust` has the certificates, and `mysql` adapts that protocol's login.
 
 mod trust;
@@ -15,12 +15,13 @@ use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-use self::trust::{Trust, Verification};
+use self::trust::{Identity, Trust, Verification};
 use crate::session::{APPLICATION, Error, hex};
 use crate::source::Source;
 
 const LOOPBACK: &str = "127.0.0.1";
 const NO_TLS: &str = "the server does not support TLS";
+const OTHER_PROCESS: &str = "another process has used the local relay";
 /// PostgreSQL's request for TLS.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// The limit of PostgreSQL for its first message.
@@ -31,7 +32,7 @@ trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
-/// Logs in to PostgreSQL. As in `psql`, the modes `allow` and `prefer` try the other transport after a failure.
+/// Logs in to PostgreSQL. The modes `allow` and `prefer` try the other transport only after a refused login.
 pub(crate) async fn postgres(source: &Source, options: PgConnectOptions) -> Result<PgConnection, Error> {
     let plain = options.clone().ssl_mode(PgSslMode::Disable);
     let plain = async || Ok::<_, Error>(plain.connect().await?);
@@ -39,7 +40,6 @@ pub(crate) async fn postgres(source: &Source, options: PgConnectOptions) -> Resu
     if matches!(mode, PgSslMode::Disable) || options.get_host().starts_with('/') {
         return plain().await;
     }
-    let is_optional = matches!(mode, PgSslMode::Allow | PgSslMode::Prefer);
     let mut refusal = Error::Connection(NO_TLS.to_owned());
     if matches!(mode, PgSslMode::Allow) {
         match plain().await {
@@ -47,35 +47,55 @@ pub(crate) async fn postgres(source: &Source, options: PgConnectOptions) -> Resu
             other => return other,
         }
     }
+    let named = Identity::named(source);
+    let mut outcome = postgres_tls(source, &options, named.as_ref()).await;
+    // A default certificate may be meant for another server, so it is sent only if the login fails without it.
+    if outcome.is_err()
+        && named.is_none()
+        && let Some(default) = Identity::with_defaults(source)
+    {
+        outcome = postgres_tls(source, &options, Some(&default)).await.or(outcome);
+    }
+    match (outcome, mode) {
+        (Ok(None), PgSslMode::Prefer) => plain().await,
+        (Err(Error::Login), PgSslMode::Prefer) => plain().await.map_err(|_| Error::Login),
+        (outcome, _) => outcome?.ok_or(refusal),
+    }
+}
+
+/// Logs in with TLS; `None` if the server does not offer it.
+async fn postgres_tls(
+    source: &Source,
+    options: &PgConnectOptions,
+    identity: Option<&Identity>,
+) -> Result<Option<PgConnection>, Error> {
     let mut server = connect(options.get_host(), options.get_port()).await?;
     server.write_all(&SSL_REQUEST).await?;
     if server.read_u8().await? != b'S' {
-        drop(server);
-        return if matches!(mode, PgSslMode::Prefer) { plain().await } else { Err(refusal) };
+        return Ok(None);
     }
-    let verification = match mode {
+    let verification = match options.get_ssl_mode() {
         PgSslMode::VerifyFull => Verification::Name,
         PgSslMode::VerifyCa => Verification::Chain,
         _ => Verification::None,
     };
-    let encrypted = async {
-        let server = Trust::postgres(source, verification)?.handshake(options.get_host(), server).await?;
-        postgres_login(options.clone(), server).await
-    };
-    match encrypted.await {
-        Err(error) if is_optional => plain().await.map_err(|_| error),
-        other => other,
-    }
+    let server = Trust::postgres(source, verification, identity)?.handshake(options.get_host(), server).await?;
+    postgres_login(options.clone(), server).await.map(Some)
 }
 
-/// The server may have accepted a client certificate, so the driver must prove with a token that it is this process.
+/// The secret by which the driver proves to a relay that it is this process. It is as long as [`APPLICATION`].
+fn token() -> Result<String, Error> {
+    let mut random = [0; APPLICATION.len() / 2];
+    openssl::rand::rand_bytes(&mut random)?;
+    Ok(hex(random))
+}
+
+/// The server may have accepted a client certificate, so the driver must send a token as its application's name.
 async fn postgres_login(
     options: PgConnectOptions,
     mut server: impl Transport + 'static,
 ) -> Result<PgConnection, Error> {
-    let mut random = [0; APPLICATION.len() / 2];
-    openssl::rand::rand_bytes(&mut random)?;
-    let token = hex(random);
+    let token = token()?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let options = options.host(LOOPBACK).port(listener.local_addr()?.port());
     let options = options.ssl_mode(PgSslMode::Disable).application_name(&token);
@@ -85,7 +105,7 @@ async fn postgres_login(
         let mut startup = vec![0; (length as usize).min(MAX_STARTUP_BYTES).saturating_sub(size_of::<u32>())];
         client.read_exact(&mut startup).await?;
         let at = startup.windows(token.len()).position(|it| it == token.as_bytes());
-        let at = at.ok_or_else(|| Error::Connection("another process has used the local relay".to_owned()))?;
+        let at = at.ok_or_else(|| Error::Connection(OTHER_PROCESS.to_owned()))?;
         startup[at..at + token.len()].copy_from_slice(APPLICATION.as_bytes());
         server.write_all(&[&length.to_be_bytes()[..], &startup].concat()).await?;
         relay(client, server)
@@ -93,7 +113,7 @@ async fn postgres_login(
     Ok(tokio::try_join!(login, async { Ok(options.connect().await?) })?.1)
 }
 
-/// Logs in to MySQL or MariaDB.
+/// Logs in to MySQL or MariaDB. The relay can supply the password, so the driver must send a token as its user's name.
 pub(crate) async fn mysql(source: &Source, options: MySqlConnectOptions) -> Result<MySqlConnection, Error> {
     let mode = options.get_ssl_mode();
     let verification = match mode {
@@ -105,22 +125,31 @@ pub(crate) async fn mysql(source: &Source, options: MySqlConnectOptions) -> Resu
     let trust = Trust::system(verification)?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let local = options.clone().host(LOOPBACK).port(listener.local_addr()?.port()).ssl_mode(MySqlSslMode::Disabled);
+    let token = token()?;
+    let local = local.username(&token);
     let login = async {
         let mut server = connect(options.get_host(), options.get_port()).await?;
         let mut client = listener.accept().await?.0;
         let greeting = mysql::Packet::read(&mut server).await?;
-        if greeting.offers_tls() {
-            let response = mysql::request_tls(greeting, &mut client, &mut server).await?;
-            let mut server = trust.handshake(options.get_host(), server).await?;
-            let password = source.setting("database.password").unwrap_or_default();
-            mysql::authenticate(response, password, &mut client, &mut server).await?;
-            relay(client, server)
-        } else if greeting.is_error() || matches!(mode, MySqlSslMode::Preferred) {
+        if greeting.is_error() {
             greeting.write(&mut client).await?;
-            relay(client, server)
-        } else {
-            Err(Error::Connection(NO_TLS.to_owned()))
+            return relay(client, server);
         }
+        let offers_tls = greeting.offers_tls();
+        if !offers_tls && !matches!(mode, MySqlSslMode::Preferred) {
+            return Err(Error::Connection(NO_TLS.to_owned()));
+        }
+        let response = mysql::greet(greeting, &mut client).await?.with_user(&token, options.get_username());
+        let response = response.ok_or_else(|| Error::Connection(OTHER_PROCESS.to_owned()))?;
+        if !offers_tls {
+            response.write(&mut server).await?;
+            return relay(client, server);
+        }
+        let response = mysql::request_tls(response, &mut server).await?;
+        let mut server = trust.handshake(options.get_host(), server).await?;
+        let password = source.setting("database.password").unwrap_or_default();
+        mysql::authenticate(response, password, &mut client, &mut server).await?;
+        relay(client, server)
     };
     Ok(tokio::try_join!(login, async { Ok(local.connect().await?) })?.1)
 }

@@ -12,7 +12,7 @@ use database::internal::{Finding, Impact};
 use provision::Plan;
 use provision::doctor::Check;
 use provision::internal::{Catalogs, database_notice, read_catalogs};
-use provision::plan::Problem;
+use provision::plan::{Change, Problem, Step};
 use serde::Serialize;
 use topology::Topology;
 use topology::ir::Connector;
@@ -36,6 +36,8 @@ pub struct DatabaseFinding {
     help: String,
     #[serde(skip)]
     impact: Impact,
+    #[serde(skip)]
+    blocked_table: Option<String>,
 }
 
 /// The findings for the named connector, or else for all. `root` is the directory of the manifest.
@@ -89,9 +91,13 @@ pub async fn diagnose(topology: &Topology, root: &Path) -> Vec<Check> {
 pub(crate) async fn check_plan(topology: &Topology, root: &Path, known: Catalogs, plan: &mut Plan) {
     for finding in findings_of(topology, root, sources(topology, None), known).await {
         let about = format!("connector/{}", finding.connectors[0]);
-        let step = if finding.impact == Impact::BlockingSnapshots { "snapshot" } else { "" };
-        let start = format!("{about}/{step}");
-        match (finding.impact, plan.steps.iter().any(|step| step.id.starts_with(&start))) {
+        let start = format!("{about}/");
+        let is_affected = |step: &Step| {
+            let copies =
+                |table: &String| matches!(&step.change, Change::SnapshotTables(it) if it.tables.contains_key(table));
+            step.id.starts_with(&start) && finding.blocked_table.as_ref().is_none_or(copies)
+        };
+        match (finding.impact, plan.steps.iter().any(is_affected)) {
             (Impact::Repairable, true) => {}
             (Impact::Blocking | Impact::BlockingSnapshots, true) => plan.problems.push(Problem {
                 about,
@@ -106,9 +112,9 @@ pub(crate) async fn check_plan(topology: &Topology, root: &Path, known: Catalogs
 }
 
 impl DatabaseFinding {
-    fn new(connectors: Vec<String>, Finding { impact, what, why, help }: Finding) -> Self {
+    fn new(connectors: Vec<String>, Finding { impact, what, why, help, blocked_table }: Finding) -> Self {
         let severity = if matches!(impact, Impact::Advisory | Impact::BlockingSnapshots) { "warning" } else { "error" };
-        Self { connectors, severity, what: harmless(&what), why, help: harmless(&help), impact }
+        Self { connectors, severity, what: harmless(&what), why, help: harmless(&help), impact, blocked_table }
     }
 
     fn of(connector: &Connector, finding: Finding) -> Self {

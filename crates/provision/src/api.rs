@@ -234,7 +234,7 @@ pub mod internal {
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
     pub use crate::resource::acl::authorization::{Authorization, overrides};
     pub use crate::resource::connector::catalog::{Catalogs, read_catalogs, take_observed_catalogs};
-    pub use crate::resource::connector::risk::{LOST_DELETIONS, captures_changes};
+    pub use crate::resource::connector::risk::{LOST_DELETIONS, SERVER_LOCK, captures_changes, locks_server};
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};
     pub use crate::resource::connector::snapshot::deletion::require_reviewed_deletions;
     pub use crate::resource::connector::snapshot::model::{SnapshotFailure, StaleTables, TableSnapshot};

@@ -83,7 +83,7 @@ fn an_unreachable_database_fails_only_the_schemas() {
     let worker = idle_worker();
     let [port] = topology_tests::ports::free();
     let shop = Shop::new(&cluster, &worker.url, source("postgresql", &port.to_string(), "cdc"));
-    shop.capture("public.orders, public.items", "");
+    shop.capture("public.orders, public.items", "database.initial.statements: '${file:worker.properties:sql}'");
     for command in ["plan", "drift --strict --detailed-exitcode", "connectors status"] {
         let output = shop.project.expect(command, 0, &[]);
         assert_eq!(output.matches("the database is not checked: cannot connect").count(), 1, "{output}");

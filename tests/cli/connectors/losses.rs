@@ -12,6 +12,7 @@ use topology_tests::mock_server::{MockServer, Request, Response};
 use super::project::Project;
 
 const CLASS: &str = "io.debezium.connector.postgresql.PostgresConnector";
+const MYSQL: &str = "io.debezium.connector.mysql.MySqlConnector";
 
 fn sections(tables: &str) -> String {
     format!(
@@ -24,7 +25,9 @@ connectors: {{ cdc: {{ class: {CLASS}, writes: [db.s.a, db.s.b], unchecked_keys:
 /// A worker whose only connector is paused, so that nothing waits for its tasks.
 fn respond(connectors: &mut Map<String, Value>, request: &Request) -> Option<Value> {
     match request.route().as_str() {
-        "GET /connector-plugins" => Some(json!([{ "class": CLASS, "type": "source" }])),
+        "GET /connector-plugins" => {
+            Some(json!([CLASS, MYSQL].map(|class| json!({ "class": class, "type": "source" }))))
+        }
         "GET /connectors" => Some(json!(connectors)),
         "GET /connectors/cdc" => Some(connectors.get("cdc")?["info"].clone()),
         "GET /connectors/cdc/status" => Some(connectors.get("cdc")?["status"].clone()),
@@ -65,4 +68,16 @@ fn an_added_table_a_reset_and_a_recreation_name_their_losses() {
 
     project.expect("destroy --yes", 0, &[]);
     project.expect("plan", 0, &["its offsets have stayed"]);
+
+    let declare = |config: &str| {
+        let config = format!("include.schema.changes: false{config}");
+        project.declare(&sections("s.a,s.b").replace(CLASS, MYSQL).replace("plugin.name: pgoutput", &config));
+    };
+    for config in [", snapshot.locking.mode: none", ", snapshot.mode: no_data"] {
+        declare(config);
+        assert!(!project.expect("plan", 0, &[]).contains("global lock"), "{config}");
+    }
+    declare("");
+    project.expect("apply --yes", 0, &["global lock", "READ COMMITTED"]);
+    project.expect("connectors reset cdc --dry-run", 0, &["get no tombstone", "global lock"]);
 }

@@ -1,7 +1,7 @@
 //! Checks what reading the binary log needs of the server, the user and each table.
 
 use super::Settings;
-use crate::catalog::Catalog;
+use crate::catalog::{Catalog, UNKNOWN_STORAGE};
 use crate::finding::Finding;
 use crate::finding::Impact::{Advisory, Blocking, BlockingSnapshots};
 use crate::source::{Dialect, Source};
@@ -15,6 +15,8 @@ const VARIABLES: [(&str, &str); 4] = [
     ("log_bin_compress", "OFF"),
 ];
 
+const UNDETECTED: &str = "A truncated or recreated table is not detected.";
+
 const LOCKING_ENGINES: [&str; 5] = ["MyISAM", "MRG_MyISAM", "Aria", "MEMORY", "CSV"];
 
 pub(crate) fn findings(catalog: &Catalog, settings: &Settings) -> Vec<Finding> {
@@ -24,6 +26,7 @@ pub(crate) fn findings(catalog: &Catalog, settings: &Settings) -> Vec<Finding> {
         findings.extend(unreadable(&catalog.source, table, settings));
         findings.extend(table_lock(&catalog.source, table));
         findings.extend(table.columns.iter().filter_map(|column| defect(&catalog.source, table, column)));
+        findings.extend(unknown_storage(table, settings));
         findings.extend(versioning(table));
         findings.extend(cascade(table));
     }
@@ -41,7 +44,7 @@ pub(crate) fn unreadable(source: &Source, table: &Table, Settings { account, .. 
 pub(crate) fn table_lock(source: &Source, table: &Table) -> Option<Finding> {
     let engine = table.attributes.text("Create Table").split_once("\n) ENGINE=")?.1.split_whitespace().next()?;
     (LOCKING_ENGINES.contains(&engine) && !takes_locks(source)).then(|| {
-        BlockingSnapshots.finding(
+        let finding = BlockingSnapshots.finding(
             format!("table `{}` has the engine {engine}", table.name),
             "A snapshot blocks its writers until all rows are read.",
             format!(
@@ -49,7 +52,16 @@ pub(crate) fn table_lock(source: &Source, table: &Table) -> Option<Finding> {
                  connector's `config`",
                 table.quoted
             ),
-        )
+        );
+        Finding { blocked_table: Some(table.name.clone()), ..finding }
+    })
+}
+
+/// Finds a table whose files the server does not show, although the user may see them.
+fn unknown_storage(table: &Table, settings: &Settings) -> Option<Finding> {
+    (table.storage == UNKNOWN_STORAGE && settings.grants("PROCESS")).then(|| {
+        let help = "run `topology connectors snapshot` after you truncate or recreate it";
+        Advisory.finding(format!("InnoDB does not list table `{}`", table.name), UNDETECTED, help)
     })
 }
 
@@ -90,10 +102,9 @@ fn privileges(source: &Source, settings: &Settings) -> Vec<Finding> {
     }
     needed.retain(|names| !names.iter().any(|name| settings.grants(name)));
     let missing = needed.iter().map(|names| names[0]).collect::<Vec<_>>().join(", ");
-    let undetected = "A truncated or recreated table is not detected.";
     let lacking = [
         (!missing.is_empty()).then_some((Blocking, missing.as_str(), "The connector cannot start.", "")),
-        (!settings.grants("PROCESS")).then_some((Advisory, "PROCESS", undetected, ", and then `topology apply`")),
+        (!settings.grants("PROCESS")).then_some((Advisory, "PROCESS", UNDETECTED, ", and then `topology apply`")),
     ];
     let findings = lacking.into_iter().flatten().map(|(impact, names, why, then)| {
         let help = format!("run `GRANT {names} ON *.* TO {account}`{then}");

@@ -10,7 +10,7 @@ use super::Transport;
 
 /// The capability `CLIENT_SSL`, in the second byte of the flags.
 const TLS_FLAG: u8 = 0x08;
-/// The request for TLS is the start of the client's first packet.
+/// The request for TLS is the start of the client's first packet. The user's name follows it.
 const REQUEST_BYTES: usize = 32;
 const OK: u8 = 0x00;
 const SWITCH_PLUGIN: u8 = 0xfe;
@@ -46,20 +46,28 @@ impl Packet {
         let flags = self.payload.iter().position(|byte| *byte == 0).and_then(|end| self.payload.get(end + 15));
         !self.is_error() && flags.is_some_and(|flags| flags & TLS_FLAG != 0)
     }
+
+    /// This response to a greeting with `user` in place of `token`; `None` if it names another user.
+    pub(super) fn with_user(self, token: &str, user: &str) -> Option<Self> {
+        let (request, rest) = self.payload.split_at_checked(REQUEST_BYTES)?;
+        let rest = rest.strip_prefix(token.as_bytes()).filter(|rest| rest.first() == Some(&0))?;
+        Some(Self { sequence: self.sequence, payload: [request, user.as_bytes(), rest].concat() })
+    }
 }
 
-/// Asks the server for TLS, and returns the client's response to the greeting.
-pub(super) async fn request_tls(
-    mut greeting: Packet,
-    client: &mut impl Transport,
-    server: &mut impl Transport,
-) -> io::Result<Packet> {
+/// Returns the client's response to the greeting.
+pub(super) async fn greet(mut greeting: Packet, client: &mut impl Transport) -> io::Result<Packet> {
     // The client would ask for the RSA key at once. After another plugin, the server switches to the user's.
     if let Some(start) = greeting.payload.strip_suffix(SHA256_PLUGIN) {
         greeting.payload = [start, b"mysql_native_password\0"].concat();
     }
     greeting.write(client).await?;
-    let Packet { sequence, mut payload } = Packet::read(client).await?;
+    Packet::read(client).await
+}
+
+/// Asks the server for TLS, and returns the client's response as it must follow the handshake.
+pub(super) async fn request_tls(response: Packet, server: &mut impl Transport) -> io::Result<Packet> {
+    let Packet { sequence, mut payload } = response;
     let request = payload.get_mut(..REQUEST_BYTES).ok_or(io::ErrorKind::InvalidData)?;
     request[1] |= TLS_FLAG;
     Packet { sequence, payload: request.to_vec() }.write(server).await?;
@@ -87,6 +95,21 @@ pub(super) async fn authenticate(
             Some(&(OK | ERROR)) => return Ok(()),
             Some(&SWITCH_PLUGIN) => Packet::read(client).await?.write(server).await?,
             _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Packet, REQUEST_BYTES};
+
+    #[test]
+    fn only_a_response_with_the_token_gets_the_user() {
+        let payload = |user: &str| [&[0; REQUEST_BYTES][..], user.as_bytes(), b"\0rest"].concat();
+        let relayed = |payload| Packet { sequence: 1, payload }.with_user("token", "cdc").map(|it| it.payload);
+        assert_eq!(relayed(payload("token")), Some(payload("cdc")));
+        for other in [payload("cdc"), payload("tokens"), Vec::new()] {
+            assert_eq!(relayed(other), None);
         }
     }
 }

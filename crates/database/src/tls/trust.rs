@@ -1,4 +1,4 @@
-//! Loads the certificates of a login, and verifies a server by the rules of PostgreSQL's client library.
+//! Loads the certificates of a login, and verifies a server's name by the rules of PostgreSQL's client library.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -24,6 +24,27 @@ pub(super) enum Verification {
     Name,
 }
 
+/// The files of a client certificate for PostgreSQL.
+pub(super) struct Identity {
+    certificate: PathBuf,
+    key: PathBuf,
+}
+
+impl Identity {
+    /// The files that the configuration or the environment names, if it names both.
+    pub(super) fn named(source: &Source) -> Option<Self> {
+        let certificate = named_file(source, "database.sslcert", "PGSSLCERT")?;
+        Some(Self { certificate, key: named_file(source, "database.sslkey", "PGSSLKEY")? })
+    }
+
+    /// Like [`Self::named`], with the defaults of `psql`.
+    pub(super) fn with_defaults(source: &Source) -> Option<Self> {
+        let file = |key, variable, name| named_file(source, key, variable).or_else(|| default_file(name));
+        let certificate = file("database.sslcert", "PGSSLCERT", "postgresql.crt")?;
+        Some(Self { certificate, key: file("database.sslkey", "PGSSLKEY", "postgresql.key")? })
+    }
+}
+
 /// The CAs and the client certificate of one connection.
 pub(super) struct Trust {
     context: SslContextBuilder,
@@ -43,41 +64,37 @@ impl Trust {
         Ok(trust)
     }
 
-    /// A file of CAs replaces those of the system. If it exists, every mode verifies the chain.
-    pub(super) fn postgres(source: &Source, verification: Verification) -> Result<Self, Error> {
-        let file = |key: &str, variable: &str, name: &str| {
-            let default = || env::home_dir().map(|home| home.join(".postgresql").join(name)).filter(|it| it.is_file());
-            source.setting(key).map(PathBuf::from).or_else(|| env::var_os(variable).map(PathBuf::from)).or_else(default)
-        };
+    /// A file of CAs adds to those of the system. Only the modes that verify the chain read it.
+    pub(super) fn postgres(
+        source: &Source,
+        verification: Verification,
+        identity: Option<&Identity>,
+    ) -> Result<Self, Error> {
         let unusable =
             |key: &str, content: &str| Error::Connection(format!("`{key}` is not a readable file with {content}"));
-        let roots = file("database.sslrootcert", "PGSSLROOTCERT", "root.crt").filter(|it| it.as_os_str() != "system");
-        let mut trust = match roots.filter(|path| verification != Verification::None || path.is_file()) {
-            None => Self::system(verification)?,
-            Some(path) => {
-                let mut trust =
-                    Self::new(if verification == Verification::None { Verification::Chain } else { verification })?;
-                let roots = read(&path).and_then(|pem| X509::stack_from_pem(&pem).ok()).filter(|it| !it.is_empty());
-                for root in roots.ok_or_else(|| unusable("database.sslrootcert", "PEM certificates"))? {
-                    trust.context.cert_store_mut().add_cert(root)?;
-                }
-                trust
-            }
+        let mut trust = Self::system(verification)?;
+        let roots = match named_file(source, "database.sslrootcert", "PGSSLROOTCERT") {
+            _ if verification == Verification::None => None,
+            Some(path) if path.as_os_str() == "system" => None,
+            Some(path) => Some(read(&path).ok_or_else(|| unusable("database.sslrootcert", "PEM certificates"))?),
+            None => default_file("root.crt").and_then(|path| read(&path)),
         };
-        if let Some(pem) = file("database.sslcert", "PGSSLCERT", "postgresql.crt").and_then(|path| read(&path)) {
+        for root in roots.and_then(|pem| X509::stack_from_pem(&pem).ok()).unwrap_or_default() {
+            trust.context.cert_store_mut().add_cert(root)?;
+        }
+        if let Some((pem, key)) = identity.and_then(|it| Some((read(&it.certificate)?, read(&it.key)))) {
             let mut chain = X509::stack_from_pem(&pem).unwrap_or_default().into_iter();
             let own = chain.next().ok_or_else(|| unusable("database.sslcert", "PEM certificates"))?;
             trust.context.set_certificate(&own)?;
             chain.try_for_each(|issuer| trust.context.add_extra_chain_cert(issuer))?;
             // Without a passphrase, OpenSSL would prompt for one.
             let passphrase = source.setting("database.sslpassword").unwrap_or_default().replace('\0', "");
-            let key =
-                file("database.sslkey", "PGSSLKEY", "postgresql.key").and_then(|path| read(&path)).and_then(|key| {
-                    PKey::private_key_from_pem_passphrase(&key, passphrase.as_bytes())
-                        .or_else(|_| PKey::private_key_from_der(&key))
-                        .or_else(|_| PKey::private_key_from_pkcs8_passphrase(&key, passphrase.as_bytes()))
-                        .ok()
-                });
+            let key = key.and_then(|key| {
+                PKey::private_key_from_pem_passphrase(&key, passphrase.as_bytes())
+                    .or_else(|_| PKey::private_key_from_der(&key))
+                    .or_else(|_| PKey::private_key_from_pkcs8_passphrase(&key, passphrase.as_bytes()))
+                    .ok()
+            });
             let key = key.ok_or_else(|| unusable("database.sslkey", "a key that `database.sslpassword` opens"))?;
             trust.context.set_private_key(&key)?;
         }
@@ -118,9 +135,18 @@ impl Trust {
     }
 }
 
-/// Reading a pipe or a device may never end.
+fn named_file(source: &Source, key: &str, variable: &str) -> Option<PathBuf> {
+    source.setting(key).map(PathBuf::from).or_else(|| env::var_os(variable).map(PathBuf::from))
+}
+
+fn default_file(name: &str) -> Option<PathBuf> {
+    env::home_dir().map(|home| home.join(".postgresql").join(name)).filter(|path| path.is_file())
+}
+
+/// A variable can have the PEM text in place of a path. Reading a pipe or a device may never end.
 fn read(path: &std::path::Path) -> Option<Vec<u8>> {
-    path.is_file().then(|| fs::read(path).ok()).flatten()
+    let text = path.to_str().map(str::trim).filter(|text| text.starts_with("-----BEGIN"));
+    text.map(Vec::from).or_else(|| path.is_file().then(|| fs::read(path).ok()).flatten())
 }
 
 /// Whether a certificate is for a host. Its common name counts unless it has alternative names of the host's kind.

@@ -1,9 +1,11 @@
 //! Plans and runs an operation on a connector.
 
+use std::sync::LazyLock;
+
 use provision::connect::{ConnectClient, ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
-use provision::internal::{LOST_DELETIONS, SnapshotScope, captures_changes};
+use provision::internal::{LOST_DELETIONS, SERVER_LOCK, SnapshotScope, captures_changes, locks_server};
 use serde::{Deserialize, Serialize};
-use topology::ir::{ConnectorKind, Start};
+use topology::ir::{ConfigText, ConnectorKind, Start};
 
 use super::control::{OwnedConnector, is_paused, missing};
 use super::{ConnectorHealth, ConnectorOperation, snapshot, sorted_offsets};
@@ -16,6 +18,7 @@ const SKIP_RISK: &str = "It continues at the end of its topics, because its `aut
                          that it has not read yet are skipped.";
 const SNAPSHOT_RISK: &str = "It takes a new snapshot of all its tables. Consumers get every row again, and a tombstone for \
                              each deleted row, but not the changes in between.";
+static LOCK_RISK: LazyLock<String> = LazyLock::new(|| format!("{LOST_DELETIONS} {SERVER_LOCK}"));
 
 const MOVE_RISK: &str = "It continues from the new offsets. Later ones skip changes, which its topics then lack. Earlier \
                          ones repeat changes, as far as its source still has them.";
@@ -92,9 +95,12 @@ impl<'c> ConnectorChange<'c> {
     /// Fails unless the manifest declares and owns the connector, and the workers have it.
     pub fn new(context: &'c ClusterContext, name: &str, operation: ConnectorOperation) -> Result<Self, Failure> {
         let connector = OwnedConnector::find(context, name)?.ok_or_else(|| missing(name))?;
-        let risk = match (connector.declared.kind, super::manifest(context)?.sink_start(connector.declared)) {
+        let manifest = super::manifest(context)?;
+        let config = manifest.connector_config(connector.declared);
+        let risk = match (connector.declared.kind, manifest.sink_start(connector.declared)) {
             (ConnectorKind::Sink, Start::Latest) => SKIP_RISK,
             _ if connector.declared.capture.is_some() => SNAPSHOT_RISK,
+            _ if locks_server(|key| config.get(key).map(ConfigText::written)) => LOCK_RISK.as_str(),
             (ConnectorKind::Source, _) if captures_changes(&connector.declared.class.value) => LOST_DELETIONS,
             (kind, _) => reset_risk(kind),
         };

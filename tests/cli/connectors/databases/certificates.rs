@@ -34,14 +34,15 @@ fn connects(directory: &Path, kind: &str, config: &str, system: &str) -> bool {
          config: {{ database.password: '${{PASSWORD}}', {config} }} }} }}\n"
     );
     fs::write(directory.join("topology.yaml"), manifest).expect("the directory is writable");
-    let variables = [("PASSWORD", PASSWORD), ("SSL_CERT_FILE", system)];
+    let home = directory.to_string_lossy();
+    let variables = [("PASSWORD", PASSWORD), ("SSL_CERT_FILE", system), ("HOME", &*home)];
     let outcome = binary::run_with(directory, &["connectors", "schemas"], &variables);
     assert!(matches!(outcome.code, 0 | 3), "{}", outcome.transcript());
     outcome.code == 0
 }
 
 #[test]
-fn the_cli_accepts_and_refuses_what_psql_does() {
+fn the_cli_accepts_what_psql_does() {
     let folder = project::manifest("");
     let directory = folder.path();
     shell(directory, CERTIFICATES);
@@ -49,15 +50,18 @@ fn the_cli_accepts_and_refuses_what_psql_does() {
     let port = BTreeMap::from_iter(postgres.variables())["PGPORT"].clone();
     let data = postgres.query("CREATE SCHEMA shop; CREATE TABLE shop.t (id int PRIMARY KEY); SHOW data_directory");
     let data = data.trim();
-    let compare = |settings: &str, expected: bool| {
-        let login = format!("port={port} user=bank dbname=postgres host=localhost {settings}");
-        let mut psql = Command::new("psql");
-        psql.args(["-Xwc", "SELECT 1", &login]).env("PGPASSWORD", PASSWORD).current_dir(directory);
+    let login = |settings: &str| format!("port={port} user=bank dbname=postgres host=localhost {settings}");
+    let accepts = |settings: &str, system: &str| {
+        let login = login(settings);
         let entries: BTreeMap<_, _> = login.split(' ').filter_map(|it| it.split_once('=')).collect();
         let config: Vec<String> = entries.iter().map(|(key, value)| format!("database.{key}: {value}")).collect();
         let config = config.join(", ").replace("host:", "hostname:").replace(PASSWORD, "'${PASSWORD}'");
-        let results =
-            (psql.output().unwrap().status.success(), connects(directory, "postgresql", &config, "server.crt"));
+        connects(directory, "postgresql", &config, system)
+    };
+    let compare = |settings: &str, expected: bool| {
+        let mut psql = Command::new("psql");
+        psql.args(["-Xwc", "SELECT 1", &login(settings)]).env("PGPASSWORD", PASSWORD).current_dir(directory);
+        let results = (psql.output().unwrap().status.success(), accepts(settings, "other.crt"));
         assert_eq!(results, (expected, expected), "{settings}");
     };
     compare("sslmode=prefer", true);
@@ -81,7 +85,6 @@ fn the_cli_accepts_and_refuses_what_psql_does() {
         ("sslmode=allow", true),
         ("sslmode=require", true),
         ("sslmode=require sslrootcert=absent.crt", true),
-        ("sslmode=require sslrootcert=other.crt", false),
         ("sslmode=verify-ca sslrootcert=absent.crt", false),
         ("sslmode=verify-ca sslrootcert=server.crt host=127.0.0.1", true),
         ("sslmode=verify-full sslrootcert=server.crt host=127.0.0.1", false),
@@ -91,13 +94,29 @@ fn the_cli_accepts_and_refuses_what_psql_does() {
     ] {
         compare(settings, expected);
     }
+    // Unlike `psql`, the CLI verifies only in the modes that say so, and always trusts the CAs of the system.
+    assert!(accepts("sslmode=require sslrootcert=other.crt", "other.crt"));
+    assert!(accepts("sslmode=verify-full sslrootcert=other.crt", "server.crt"));
+    let defaults = |root: &str, client: &str| {
+        let copies = format!(
+            "cp {root} .postgresql/root.crt; for it in crt key; do cp {client}.$it .postgresql/postgresql.$it; done"
+        );
+        shell(directory, &format!("set -e; mkdir -p .postgresql; {copies}"));
+    };
+    defaults("other.key", "other");
+    assert!(accepts("sslmode=verify-full", "server.crt"), "the default files are for another server");
+
     restart_with("hostssl all all all cert");
     compare("sslmode=require", false);
     for key in ["client.key", "old.key", "client.pk8", &format!("locked.key sslpassword={PASSWORD}")] {
         compare(&format!("sslmode=require sslcert=client.crt sslkey={key}"), true);
     }
+    defaults("server.crt", "client");
+    assert!(accepts("sslmode=verify-full", "other.crt"));
+
     restart_with("hostnossl all all all scram-sha-256");
     compare("sslmode=prefer", true);
+    assert!(!accepts("sslmode=prefer sslcert=other.crt sslkey=other.crt", "other.crt"), "TLS itself has failed");
     compare("sslmode=require", false);
 }
 

@@ -106,6 +106,9 @@ fn mysql_keeps_writing_during_a_long_query_and_a_snapshot() {
 
     query("ALTER TABLE shop.a ENGINE = MyISAM");
     assert_contains(&source.run("connectors snapshot db", 3).stderr, &["ALTER TABLE shop.a ENGINE = InnoDB"]);
+    source.edit("[shop.a]", "[shop.a, shop.b]");
+    assert_contains(&source.run("plan", 0).transcript(), &["InnoDB does not list table `shop.a`"]);
+    source.edit("[shop.a, shop.b]", "[shop.a]");
     query("ALTER TABLE shop.a ADD more int");
     assert_contains(&source.run("plan", 1).transcript(), &["has the engine MyISAM"]);
     query("ALTER TABLE shop.a ENGINE = InnoDB");
@@ -147,7 +150,7 @@ fn postgresql_loses_no_row_that_a_snapshot_cannot_see() {
     let filter = "transforms: f, transforms.f.type: org.apache.kafka.connect.transforms.Filter, database.user";
     source.edit(&partial, filter);
     assert_contains(&source.run("apply --yes", 0).transcript(), &["100 read, 0 deleted, 100 kept"]);
-    source.edit(filter, "database.user");
+    source.edit(filter, "header.converter: org.apache.kafka.connect.json.JsonConverter, database.user");
     source.run(STRICT, 0);
 
     query("REVOKE SELECT ON shop.a FROM cdc, PUBLIC");

@@ -71,7 +71,7 @@ fn source(config: &Config, root: &Path, lookup: &dyn Fn(&str) -> Option<String>)
         Some(DatabaseKind::MariaDb) => Dialect::MariaDb,
         _ => return Err("`class` is not one of Debezium's".to_owned()),
     };
-    let mut settings = BTreeMap::new();
+    let mut settings = BTreeMap::from(Source::SESSION_KEYS.map(|key| (key.to_owned(), written(key).to_owned())));
     for (key, text) in config.iter().filter(|(key, text)| Source::needs(key) || text.is_literal()) {
         let part = |part: ConfigPart<'_>| match part {
             ConfigPart::Literal(text) => Ok(text.to_owned()),

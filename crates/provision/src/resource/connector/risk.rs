@@ -41,6 +41,22 @@ pub const LOST_DELETIONS: &str = "It takes a new snapshot, so consumers get ever
                                   its last offset and that snapshot get no tombstone, and stay in its topics forever. \
                                   Debezium's signal `execute-snapshot` copies a table without that loss.";
 
+/// What the snapshot of a source does if [`locks_server`] is true.
+pub const SERVER_LOCK: &str = "Its snapshot takes a global lock, so all writers of the database server wait for the \
+                               running queries, or for the whole snapshot. To avoid that, first deploy it with \
+                               `snapshot.locking.mode: none` and `database.initial.statements: SET SESSION TRANSACTION \
+                               ISOLATION LEVEL READ COMMITTED`.";
+
+/// Whether a source copies the rows of MySQL or MariaDB with Debezium's default locks when it starts without offsets.
+pub fn locks_server<'c>(setting: impl Fn(&str) -> Option<&'c str>) -> bool {
+    const WITHOUT_ROWS: [&str; 5] = ["never", "no_data", "recovery", "schema_only", "schema_only_recovery"];
+    let database = setting("connector.class").and_then(DatabaseKind::of_class);
+    let mode = setting("snapshot.mode").unwrap_or_default().trim();
+    matches!(database, Some(DatabaseKind::MySql | DatabaseKind::MariaDb))
+        && setting("snapshot.locking.mode").is_none()
+        && !WITHOUT_ROWS.iter().any(|it| it.eq_ignore_ascii_case(mode))
+}
+
 /// Whether a source of this class reads the change log of a database.
 pub fn captures_changes(class: &str) -> bool {
     class.starts_with("io.debezium.") || DatabaseKind::of_class(class).is_some()
@@ -63,6 +79,7 @@ pub(crate) fn risks(change: &SetConnector) -> Vec<Risk> {
             }
             losses => losses,
         },
+        (None, Some(after)) if locks_server(|key| after.setting(key)) => vec![SERVER_LOCK.to_owned()],
         (None, _) => Vec::new(),
     };
     texts.into_iter().map(Risk::disruption).collect()

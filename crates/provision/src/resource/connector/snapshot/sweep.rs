@@ -8,6 +8,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use krafka::{ConsumerRecord, Record};
+use serde_json::Value;
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
@@ -101,7 +102,7 @@ impl TableLog {
     fn add(&mut self, record: &ConsumerRecord) {
         let mut headers = record.headers.iter();
         self.rows +=
-            u64::from(headers.any(|(name, it)| name.as_bytes() == b"__op" && it.as_deref() == Some(&b"r"[..])));
+            u64::from(headers.any(|(name, it)| name.as_bytes() == b"__op" && it.as_deref().is_some_and(is_read)));
         let Some((key, keys)) = record.key.as_deref().zip(self.keys.as_mut()) else { return };
         let hash = self.hasher.hash_one(key);
         keys.insert(hash);
@@ -111,6 +112,11 @@ impl TableLog {
     fn has_seen(&self, key: &[u8]) -> bool {
         self.keys.as_ref().is_none_or(|keys| keys.contains(&self.hasher.hash_one(key)))
     }
+}
+
+/// Whether the value of the header `__op` is `r`: as text, as JSON, or as JSON with a schema.
+fn is_read(value: &[u8]) -> bool {
+    value == b"r" || serde_json::from_slice::<Value>(value).is_ok_and(|json| json == "r" || json["payload"] == "r")
 }
 
 /// The end offset of each partition of a topic.
