@@ -243,6 +243,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         the_old_instances_return_after_a_killed_migration,
         a_poison_record_in_a_drain_changes_nothing,
         a_migration_retires_only_other_flows,
+        a_migration_keeps_the_answers_of_release_0_3_0,
         records_in_an_abandoned_topic_prevent_a_migration,
         a_denied_savepoint_stops_no_instance,
     }

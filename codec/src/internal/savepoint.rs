@@ -5,7 +5,7 @@
 //! partition has the [`Status`] of its task. Readers ignore further fields, and messages with another label.
 //!
 //! Lag monitors take these offsets for those of a consumer. So they are committed at the ends of their partitions, and
-//! the group is deleted afterwards: by the command, or else by an instance.
+//! the group is deleted afterwards: by the command, or else by an instance. See [`Status::must_stay`] for the exception.
 //!
 //! The side of the command is here too, because the CLI and the admin commands of a service share it:
 //!
@@ -161,10 +161,16 @@ impl Status {
         next(&mut metadata.strip_prefix(STATUS_LABEL)?.split(',').skip(6))
     }
 
+    /// Whether this is an answer of release 0.3.0, which lacks the last field. Only that answer tells an instance of
+    /// that release not to migrate back when it restarts, so the group must outlast the rollout.
+    pub fn must_stay(metadata: &str) -> bool {
+        metadata.strip_prefix(STATUS_LABEL).is_some_and(|fields| fields.split(',').nth(7).is_none())
+    }
+
     /// Encodes the status of a task of the flow with this digest.
     pub fn to_metadata(self, flow: u32) -> String {
         let Self { round, time, is_committed, is_internal, topics, delay } = self;
-        format!("{STATUS_LABEL}{round},{time},{is_committed},{is_internal},{topics},{},{flow}", delay.as_millis())
+        format!("{STATUS_LABEL}{round},{time},{is_committed},{is_internal},{topics},{},{flow},1", delay.as_millis())
     }
 
     /// Decodes a status.
@@ -209,7 +215,10 @@ mod tests {
         }
         let delay = Duration::from_secs(2);
         let status = Status { round: 7, time: 9, is_committed: true, is_internal: false, topics: 3, delay };
-        assert_eq!(status.to_metadata(5), "paused1=7,9,true,false,3,2000,5");
+        assert_eq!(status.to_metadata(5), "paused1=7,9,true,false,3,2000,5,1");
+        let answers = ["paused1=7,9,true,false,3,2000,5", &status.to_metadata(5), "leave1=3,9", ""];
+        assert_eq!(answers.map(Status::must_stay), [true, false, false, false]);
+        assert_eq!(Status::parse(&status.to_metadata(5)), Some(status));
         assert_eq!(Status::flow_of(&status.to_metadata(5)), Some(5));
         assert_eq!(Status::parse("paused1=7,9,true,false,3,2000,1"), Some(status));
         assert_eq!(["", "savepoint1=7", "savepoint2=7,5,3"].map(Request::parse), [None; 3]);

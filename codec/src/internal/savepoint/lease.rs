@@ -10,7 +10,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{ABANDONED_AFTER, GroupTopics, Instruction, MessageGroup, Partition, ProcessorGroup, SavepointError};
+use super::{
+    ABANDONED_AFTER, GroupTopics, Instruction, MessageGroup, Partition, ProcessorGroup, SavepointError, Status,
+};
 
 const RENEWAL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a command leaves [`Instruction::Retire`] in place, so that the instances see it.
@@ -24,6 +26,8 @@ struct InstructionWriter {
     messages: Box<dyn MessageGroup>,
     /// The offsets whose metadata is the instruction.
     offsets: BTreeMap<Partition, i64>,
+    /// The partitions that can have an answer.
+    inputs: Vec<Partition>,
     /// A random number that identifies this command.
     owner: u32,
     renewal: u64,
@@ -47,6 +51,7 @@ impl Lease {
         let mut writer = InstructionWriter {
             messages,
             offsets: end_offsets(group, partitions),
+            inputs: topics.inputs.clone(),
             owner,
             renewal: 0,
             instruction: Instruction::Claim,
@@ -111,7 +116,7 @@ impl Drop for Lease {
             writer.instruction = Instruction::Continue;
         }
         // If this fails, the lease expires, and an instance deletes the group.
-        if writer.renew().is_err() || writer.keeps_answers {
+        if writer.renew().is_err() || writer.keeps_answers || writer.has_answer_that_must_stay() {
             return;
         }
         // An answer that arrived after the deletion would create the group again.
@@ -145,6 +150,12 @@ impl InstructionWriter {
 
     fn read(&self) -> Result<BTreeMap<Partition, String>, SavepointError> {
         self.messages.read(&self.offsets.keys().cloned().collect::<Vec<_>>())
+    }
+
+    /// If the answers cannot be read, an instance decides.
+    fn has_answer_that_must_stay(&self) -> bool {
+        let is_deletable = |answers: BTreeMap<Partition, String>| !answers.values().any(|it| Status::must_stay(it));
+        !self.inputs.is_empty() && !self.messages.read(&self.inputs).is_ok_and(is_deletable)
     }
 
     fn require_own(&self) -> Result<(), SavepointError> {

@@ -89,7 +89,7 @@ impl RequestFollower {
                     let metadata = found.pop().flatten().unwrap_or_default();
                     let is_deleted = metadata.is_empty();
                     match lease.observe(metadata) {
-                        false => cleanup.run_if_due(config),
+                        false => cleanup.run_if_due(client, &self.exchange.inputs, config),
                         // An answer that arrives after the deletion creates the group again.
                         true if is_deleted && !has_answered => cleanup.cancel(),
                         true => cleanup.postpone(),

@@ -233,6 +233,30 @@ pub(crate) fn a_migration_retires_only_other_flows() {
     second[0].wait_for("this service needs Delete on that group", 1);
 }
 
+/// An instance of that release reads nothing else before it migrates back.
+pub(crate) fn a_migration_keeps_the_answers_of_release_0_3_0() {
+    let [old, new] = flows();
+    let cluster = cluster();
+    old.apply(&cluster);
+    let client: BaseConsumer = admin::client(&cluster, &[("group.id", MESSAGES)]);
+    let (first, sales) = under_traffic(&cluster, || start_two(&old, &cluster, "a", &[]));
+    expect_totals(&cluster, sales, &first);
+    for instance in first {
+        instance.stop();
+    }
+    let mut answer = TopicPartitionList::new();
+    answer.add_partition_offset("till-sales", 1, Offset::Offset(0)).expect("the offset is valid");
+    answer.elements()[0].set_metadata("paused1=7,9,true,false,2,2000,5");
+    client.commit(&answer, CommitMode::Sync).expect("the group has no members");
+
+    let mut migration = start_migration(&new, &cluster);
+    assert_eq!(migration.wait_exit(), 0, "{}", migration.output());
+    assert_eq!(admin::committed_offset(&cluster, MESSAGES, "till-sales", 1), Some(0));
+    let second = start(&new, &cluster, "b", &[]);
+    second.wait_for("keeping group `till-lifetime.savepoint` for an hour", 1);
+    assert_eq!(admin::committed_offset(&cluster, MESSAGES, "till-sales", 1), Some(0));
+}
+
 pub(crate) fn a_poison_record_in_a_drain_changes_nothing() {
     let [old, new] = versions();
     let cluster = cluster();
