@@ -36,7 +36,7 @@ pub(crate) const TRANSACTION_QUEUED_RECORDS: usize = 20_000;
 pub(crate) const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
 pub(crate) const STICKY_LINGER: &str = "sticky.partitioning.linger.ms";
 const TRANSACTION_LINGER_MS: usize = 500;
-const NO_BROKER: &str = "no broker responded";
+pub(crate) const NO_BROKER: &str = "no broker responded";
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The `max.message.bytes` of each topic.

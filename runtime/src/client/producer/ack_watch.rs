@@ -22,6 +22,7 @@ const ACK_OVERDUE: Duration = Duration::from_secs(15);
 pub(super) struct AckWatch {
     overdue: Duration,
     partitions: HashMap<PartitionId, WatchedPartition>,
+    is_retired: bool,
 }
 
 #[derive(Default)]
@@ -39,7 +40,12 @@ struct WatchedPartition {
 impl AckWatch {
     pub(super) fn new(config: &ClientConfig) -> Self {
         let linger = Duration::from_millis(number(config, "linger.ms").unwrap_or_default() as u64);
-        Self { overdue: ACK_OVERDUE + linger, partitions: HashMap::new() }
+        Self { overdue: ACK_OVERDUE + linger, partitions: HashMap::new(), is_retired: false }
+    }
+
+    /// Stops watching a client that has a successor, and may never report its last records.
+    pub(super) fn retire(&mut self) {
+        self.is_retired = true;
     }
 
     /// Counts delivery reports, of which `written` were acknowledgements.
@@ -54,13 +60,15 @@ impl AckWatch {
     /// Makes the service unready while a partition is overdue.
     pub(super) fn observe(&mut self, statistics: &Statistics, topics: &[&str], readiness: &Arc<Readiness>) {
         let mut earlier = std::mem::take(&mut self.partitions);
-        for (name, topic) in &statistics.topics {
+        for (name, topic) in statistics.topics.iter().filter(|_| !self.is_retired) {
             let Some(index) = topics.iter().position(|topic| topic == name) else { continue };
             for reported in topic.partitions.values().filter(|reported| reported.partition >= 0) {
                 let id = (index, reported.partition);
+                let partition = self.partitions.entry(id).or_insert(earlier.remove(&id).unwrap_or_default());
                 // The client counts from 0 again when a topic is recreated.
-                let partition = earlier.remove(&id).filter(|partition| partition.accepted <= reported.msgs);
-                let partition = self.partitions.entry(id).or_insert(partition.unwrap_or_default());
+                if reported.msgs < partition.accepted {
+                    partition.reported = partition.reported.saturating_sub(partition.accepted);
+                }
                 (partition.accepted, partition.leader) = (reported.msgs, reported.leader);
                 if statistics.msg_cnt == 0 || partition.accepted <= partition.reported {
                     (partition.since, partition.stall) = (None, None);

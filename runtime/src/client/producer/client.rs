@@ -125,6 +125,9 @@ impl ProducerClient {
 
     /// Creates another transactional client with the same settings.
     pub(crate) fn transactor(&self, slot: WriterSlot) -> Result<PolledWriter, ServiceError> {
+        if slot == WriterSlot::First {
+            self.writer.writer.context().ack_watch().retire();
+        }
         let mut config = self.config.clone();
         if let Some(id) = self.config.get("transactional.id") {
             config.set("transactional.id", slot.transactional_id(id));

@@ -15,8 +15,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
 impl Producer {
     /// Waits until the records that were queued before the call are acknowledged or have failed.
     ///
-    /// Call it in the task that has queued the records. Any number of tasks can flush at once. It is cancel-safe: a
-    /// cancelled flush leaves its errors to a later call.
+    /// Call it in the task that has queued the records. Any number of tasks can flush at once. The futures of one task, as
+    /// in `join!`, count as one caller; if each needs a result of its own, spawn them or use [`send`](Self::send). It is
+    /// cancel-safe: a cancelled flush leaves its errors to a later call.
     ///
     /// # Errors
     ///

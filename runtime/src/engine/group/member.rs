@@ -123,7 +123,7 @@ pub(crate) struct Member {
     pub(super) offset_metadata: Arc<MemberMetadata>,
     savepoint: Option<Arc<SavepointExchange>>,
     on_gap: OnGap,
-    protocol: GroupProtocol,
+    pub(super) protocol: GroupProtocol,
     pub(super) shutdown: Shutdown,
     assignment: Mutex<Assignment>,
     pub(super) co_partitioning: CoPartitioning,

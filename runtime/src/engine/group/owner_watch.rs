@@ -13,13 +13,15 @@ use rdkafka::consumer::Consumer as _;
 use super::member::{Client, REQUEST_TIMEOUT};
 use crate::client::config;
 use crate::librdkafka::describe_group;
+use crate::service::group_protocol::GroupProtocol;
 use crate::service::readiness::Stall;
 
 const AFTER_REBALANCE: Duration = Duration::from_secs(5);
 /// Longer than a member takes to hand over a partition, or to discover a new one. The group is stable meanwhile.
 const CONFIRMATION: Duration = Duration::from_secs(15);
 const INTERVAL: Duration = Duration::from_mins(1);
-const MAX_REJOIN_PAUSE: Duration = Duration::from_mins(5);
+/// A rejoin interrupts the member's other partitions too, and cannot help if the leader lacks an ACL for the topic.
+const MAX_REJOINS: u32 = 5;
 
 pub(super) struct OwnerWatch {
     due: Instant,
@@ -28,14 +30,14 @@ pub(super) struct OwnerWatch {
     /// The partitions without an owner in the last check, if no rebalance has followed it.
     suspects: BTreeSet<(&'static str, i32)>,
     stall: Option<Stall>,
-    /// How long the next confirmation takes. It grows while rejoining does not help, as when the leader lacks an ACL.
-    confirmation: Duration,
+    /// The rejoins that have not helped. Each one doubles the time of the next confirmation.
+    rejoins: u32,
 }
 
 impl OwnerWatch {
     pub(super) fn new() -> Self {
         let due = Instant::now() + INTERVAL;
-        Self { due, rebalances: 0, suspects: BTreeSet::new(), stall: None, confirmation: CONFIRMATION }
+        Self { due, rebalances: 0, suspects: BTreeSet::new(), stall: None, rejoins: 0 }
     }
 
     /// Makes the service unready while a partition of `topics` has no owner. Returns whether the member must rejoin.
@@ -60,25 +62,30 @@ impl OwnerWatch {
             return false;
         }
         let Some((topic, partition)) = unowned.intersection(&earlier).next() else {
-            (self.suspects, self.due) = (unowned, Instant::now() + self.confirmation);
+            (self.suspects, self.due) = (unowned, Instant::now() + CONFIRMATION * (1 << self.rejoins));
             return false;
         };
-        let reason = format!("{topic}[{partition}] has no owner in group `{}`; rejoining the group", member.group);
+        let reason = format!("{topic}[{partition}] has no owner in group `{}`", member.group);
         self.stall.replace(member.readiness.stall(reason));
-        self.confirmation = MAX_REJOIN_PAUSE.min(self.confirmation * 2);
         self.due = Instant::now() + CONFIRMATION;
-        true
+        // Under the consumer protocol, the coordinator assigns the partitions, and corrects itself.
+        let may_help = self.rejoins < MAX_REJOINS && member.protocol == GroupProtocol::Classic;
+        self.rejoins += u32::from(may_help);
+        may_help
     }
 }
 
-/// The partitions without an owner, or `None` if the group is rebalancing or the coordinator does not say.
+/// The partitions without an owner, or `None` if the group is rebalancing or the cluster does not respond.
 fn unowned(client: &Client, topics: &[&'static str]) -> Option<BTreeSet<(&'static str, i32)>> {
     let group = describe_group(client.client(), client.context().group, REQUEST_TIMEOUT).ok()?;
     let owned: BTreeSet<(&str, i32)> = group.owned.iter().map(|(topic, partition)| (&**topic, *partition)).collect();
     let mut unowned = group.is_stable.then(BTreeSet::new)?;
     for &topic in topics {
-        // A topic that is deleted or denied has no partitions to assign, and is reported elsewhere.
-        let partitions = config::partition_leaders(client.client(), topic).unwrap_or_default();
+        let partitions = match config::partition_leaders(client.client(), topic) {
+            Err(reason) if reason.starts_with(config::NO_BROKER) => return None,
+            // A topic that is deleted or denied has no partitions to assign, and is reported elsewhere.
+            partitions => partitions.unwrap_or_default(),
+        };
         let partitions = partitions.into_iter().map(|(partition, _)| (topic, partition));
         unowned.extend(partitions.filter(|partition| !owned.contains(partition)));
     }
