@@ -4,7 +4,7 @@ use std::fs;
 
 use topology_tests::binary;
 use topology_tests::json_fields::JsonSurface;
-use topology_tests::project::copy;
+use topology_tests::project::{self, copy};
 use topology_tests::released::{self, assert_still_present, fixture};
 
 use super::servers::{start_cluster, start_registry};
@@ -14,6 +14,11 @@ const SCHEMAS: [(&str, &str); 2] = [
     ("old.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#),
     ("new.avsc", r#"{"type":"record","name":"Order","fields":[{"name":"number","type":"string"}]}"#),
 ];
+
+const PACKAGED: &str = "topology: shop\nversion: 1\npackage: { version: 1.0.0, rust: { registry: acme } }\n\
+                        topics: { orders: { key: string, value: string } }\n";
+/// These need a database or a Connect worker with a source, which a recording does not have.
+const UNRECORDED: [&str; 3] = ["connectors schemas ", "connectors set-offsets ", "connectors snapshot "];
 
 #[test]
 fn every_released_field_and_exit_code_still_exists() {
@@ -26,6 +31,7 @@ fn every_released_field_and_exit_code_still_exists() {
     for (name, text) in SCHEMAS {
         fs::write(folder.path().join(name), text).expect("the directory is writable");
     }
+    let packaged = project::manifest(PACKAGED);
     let data = folder.path().join("cluster");
     let cluster = start_cluster(&data);
     let registry = start_registry(&cluster, "_schemas");
@@ -41,6 +47,7 @@ fn every_released_field_and_exit_code_still_exists() {
     fields.run(folder.path(), "schema check", &["schema", "check", "old.avsc", "new.avsc"]);
     fields.run(folder.path(), "schema diff", &["schema", "diff", "old.avsc", "new.avsc"]);
     fields.run(folder.path(), "schema fingerprint", &["schema", "fingerprint", "old.avsc"]);
+    fields.run(packaged.path(), "package", &["package", "--language", "rust"]);
     fields.run(&project, "status of nothing", &["status"]);
     fields.run(&project, "plan", &[&["plan", "--detailed-exitcode"], &live[..]].concat());
     fields.run(&project, "apply", &[&["apply", "--yes"], &live[..]].concat());
@@ -63,7 +70,7 @@ fn every_released_command_with_json_output_has_recorded_fields() {
     let fields: Vec<String> = lists.into_iter().flat_map(released::lines).collect();
     let surface = released::lines("surface.txt");
     let mut commands: Vec<&str> = surface.iter().filter_map(|line| line.strip_suffix("--format=json")).collect();
-    commands.retain(|command| !fields.iter().any(|field| field.starts_with(command)));
+    commands.retain(|command| !UNRECORDED.contains(command) && !fields.iter().any(|field| field.starts_with(command)));
     assert!(
         commands.is_empty(),
         "run {commands:?} in a test that writes one of {lists:?}, and record the release again"

@@ -118,7 +118,7 @@ fn provisioning_and_connectors_keep_their_released_fields() {
     for name in ["doctor", "env billing", "connectors status", "connectors offsets copy"] {
         run(name, "");
     }
-    for verb in ["pause", "resume", "restart", "reset"] {
+    for verb in ["pause", "resume", "restart", "reset", "stop"] {
         run(&format!("connectors {verb} copy"), "--dry-run");
     }
     run("topic elect", "--dry-run");

@@ -44,6 +44,8 @@ pub(crate) fn released_fields_and_metrics_still_exist() {
         ("history points ada", ""),
         ("aggregates verify points", ""),
         ("replay tally", "--dry-run"),
+        ("migrate tally", "--dry-run"),
+        ("processors adopt tally", "--to latest --dry-run"),
         ("processors repartition tally", "--dry-run"),
         ("processors reset tally", "--yes"),
     ] {
