@@ -61,6 +61,7 @@ const SCENARIOS: &[Scenario] = scenarios! {
     stalls::stalls_of_output_and_decompression_name_their_cause,
     stalls::stalls_without_an_owner_end_with_a_rebalance,
     stalls::lasting_stalls_restart_nothing_that_a_restart_cannot_help,
+    stalls::lasting_outages_after_a_rebalance_restart_nothing,
     stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
 };
 

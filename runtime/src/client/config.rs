@@ -152,6 +152,11 @@ pub(crate) fn host_name() -> String {
     if name.trim().is_empty() { "host".to_owned() } else { name.trim().to_owned() }
 }
 
+/// The properties of a client that only makes admin requests.
+pub(crate) fn client_config(service: &Service) -> ClientConfig {
+    overridden(common(service), service.settings())
+}
+
 fn common(service: &Service) -> ClientConfig {
     let settings = service.settings();
     let mut config = ClientConfig::with_credentials(settings.security().credentials.clone());

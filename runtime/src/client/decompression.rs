@@ -56,7 +56,7 @@ fn cause(fetched: Fetched<'_>) -> Option<&'static str> {
              the service again, or enable the feature `zstd` of `topology-runtime`",
         ),
         RDKafkaErrorCode::BadCompression => Some(
-            "its data is corrupt. To give up its records, stop the service, and move its offset past the batch with \
+            "its data is corrupt. To skip its records, stop the service, and move its offset past the batch with \
              `topology offsets reset`",
         ),
         _ => None,

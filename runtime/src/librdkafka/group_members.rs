@@ -29,6 +29,9 @@ pub(crate) fn group_members<C: ClientContext>(
 }
 
 /// Asks the group's coordinator. Blocks.
+///
+/// After an error, drop the client within its `socket.timeout.ms`. librdkafka aborts the process if it reaches the
+/// coordinator for a request that has timed out, as it would after an outage.
 pub(crate) fn describe_group<C: ClientContext>(
     client: &Client<C>,
     group: &str,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use broker::{Cluster, Fault, FaultEffect, RequestFault};
 use topology_tests::poll;
 
 use super::subject::{Form, Subject};
@@ -13,7 +14,7 @@ use crate::process::Service;
 const CORRUPT: Tampering = Tampering::Corrupt { partition: 1, offset: 1 };
 const UNDECOMPRESSED: &str = "jobs[1] has a batch at offset 1 that cannot be decompressed";
 const UNACKNOWLEDGED: &str = "records for notes[0] have not been acknowledged";
-/// Longer than any client waits before it gives up on itself, and shorter than a producer's delivery timeout.
+/// Longer than any client waits before it fails its service, and shorter than a producer's delivery timeout.
 const LASTING: Duration = Duration::from_secs(75);
 
 pub(super) fn stalls_of_output_and_decompression_name_their_cause(subject: Subject) {
@@ -87,6 +88,26 @@ pub(super) fn lasting_stalls_restart_nothing_that_a_restart_cannot_help(subject:
     assert_eq!(system.results(), ["readable", "other partition", "wait gate", "behind"]);
 }
 
+/// The check of the assignment finds no coordinator, for longer than any of its requests may take.
+pub(super) fn lasting_outages_after_a_rebalance_restart_nothing(subject: Subject) {
+    let cluster = admin::cluster();
+    let system = System::on(&cluster, subject, "strict");
+    let strict = system.start(&[]);
+    wait_ready(&strict);
+    let unavailable = FaultEffect::Fail { error: "COORDINATOR_NOT_AVAILABLE".to_owned() };
+    cluster.inject(Fault::Requests(RequestFault::api("FindCoordinator", unavailable))).expect("the fault is valid");
+    let stays_alive = |time| throughout(time, || assert_eq!(statuses(&strict)[0], 200, "{}", strict.output()));
+    stays_alive(Duration::from_secs(10));
+    cluster.broker(1).stop().expect("the broker is running");
+    stays_alive(LASTING);
+    cluster.lift_all().expect("the faults can be lifted");
+    system.write_jobs(0, &["job"]);
+    system.wait_committed(&strict, 0, 1);
+    stays_alive(Duration::from_secs(20));
+    wait_ready(&strict);
+    strict.stop();
+}
+
 /// Clients ignore metadata with a lower leader epoch than they have seen.
 pub(super) fn lasting_stalls_of_a_client_that_ignores_the_leader_end(subject: Subject) {
     let cluster = admin::cluster();
@@ -113,7 +134,7 @@ pub(super) fn lasting_stalls_of_a_client_that_ignores_the_leader_end(subject: Su
 }
 
 /// Starts both services, and waits until they report a corrupt batch and refused writes.
-fn stall_both(cluster: &broker::Cluster, system: &System, relay: &TamperingRelay) -> Services {
+fn stall_both(cluster: &Cluster, system: &System, relay: &TamperingRelay) -> Services {
     for job in ["readable", "corrupt", "behind"] {
         system.write_jobs(1, &[job]);
     }

@@ -61,7 +61,7 @@ impl Subject {
         self.language == Language::Rust
     }
 
-    /// The variables with which the producer gives up a record after 4 s.
+    /// The variables with which a record times out after 4 s.
     pub(super) fn short_delivery_timeout(self) -> &'static [(&'static str, &'static str)] {
         if self.language == Language::Java {
             &[("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "4000"), ("TOPOLOGY_KAFKA_REQUEST_TIMEOUT_MS", "3000")]

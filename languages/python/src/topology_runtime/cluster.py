@@ -6,6 +6,7 @@ import math
 import struct
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
+from concurrent.futures import TimeoutError as FutureTimeoutError
 from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
@@ -50,7 +51,8 @@ class Cluster:
         self._admins: ClientFactory[AdminClient] | None = None
         self._admin: AdminClient | None = None
         self._probe: AdminClient | None = None
-        """The client of `_request_leaders`, which a forked child must not destroy."""
+        self._describer: AdminClient | None = None
+        """The clients of `_request_leaders` and `request_assignments`, which a forked child must not destroy."""
         self.id: str | None = None
         self.partitions: dict[str, list[int]] = {}
         """The partitions of each topic at startup."""
@@ -227,9 +229,17 @@ class Cluster:
 
     def request_assignments(self, group: str) -> list[list[tuple[str, int]]]:
         """The partitions of each member of a group. There is no member unless the group is known to be stable."""
-        admin = self._admin_client()
-        future = admin.describe_consumer_groups([group], request_timeout=REQUEST_TIMEOUT)[group]
-        if future.exception() is not None or (found := future.result()).state != ConsumerGroupState.STABLE:
+        # librdkafka aborts the process if it reaches the coordinator for a request that has timed out, as it would
+        # after an outage. So the request has a client of its own, which is destroyed long before that timeout.
+        try:
+            self._describer = self._create(AdminClient, self._process.config.client())
+            future = self._describer.describe_consumer_groups([group], request_timeout=3600)[group]
+            found = future.result(2 * REQUEST_TIMEOUT)
+        except (KafkaException, ServiceError, FutureTimeoutError):
+            return []
+        finally:
+            self._describer = None
+        if found.state != ConsumerGroupState.STABLE:
             return []
         return [[(it.topic, it.partition) for it in member.assignment.topic_partitions] for member in found.members]
 

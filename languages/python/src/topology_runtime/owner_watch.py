@@ -12,7 +12,6 @@ from .cluster import Cluster
 from .process import FLUSH_TIMEOUT, Process, backoff
 
 _STEP = 5.0
-_INTERVAL = 60.0
 _HANDOVER_TIMEOUT = FLUSH_TIMEOUT + _STEP
 """A revoked partition has no owner, in a stable group, until its former owner has finished its records."""
 _MAX_PAUSE = 300.0
@@ -45,12 +44,16 @@ class OwnerWatch:
         self._process.status.set_stalls("owners", {it: f"{it[0]}[{it[1]}] {cause}" for it in self._unowned})
 
     def _describe(self, own: Collection[tuple[str | None, int | None]]) -> None:
+        existing = {(topic, it) for topic, count in self._cluster.partition_counts.items() for it in range(count)}
+        if not existing:
+            # No broker has responded to the last request for metadata.
+            return
         members, now = self._cluster.request_assignments(self._group), time.monotonic()
         owned = {it for member in members for it in member}
         earlier, self._missing_since = self._missing_since, {}
+        self._check_at = now + _STEP
         # A description that lacks the partitions of this member is outdated or incomplete.
         if members and owned.issuperset(own) and self._rebalances == self._process.metrics.rebalances:
-            existing = {(topic, it) for topic, count in self._cluster.partition_counts.items() for it in range(count)}
             self._missing_since = {it: earlier.get(it, now) for it in existing - owned}
             timeout = _STEP if len(members) == 1 else _HANDOVER_TIMEOUT
             confirmed = {it for it, since in self._missing_since.items() if now - since >= timeout}
@@ -58,5 +61,4 @@ class OwnerWatch:
             if confirmed and now >= self._rejoin_at:
                 self.needs_rejoin, self._rejoin_at = True, now + next(self._pauses)
             elif not self._missing_since:
-                self._pauses, self._rejoin_at = backoff(2 * _STEP, _MAX_PAUSE), 0.0
-        self._check_at = now + (_STEP if earlier or self._missing_since or self._unowned else _INTERVAL)
+                self._pauses, self._rejoin_at, self._check_at = backoff(2 * _STEP, _MAX_PAUSE), 0.0, math.inf

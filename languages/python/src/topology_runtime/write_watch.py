@@ -17,6 +17,8 @@ from .process import Process
 Leaders: TypeAlias = dict[tuple[str, int], int]
 
 _ACK_TIMEOUT = 15.0
+_FAILURE_MEMORY = 5.0
+"""A wait continues if another record follows a failed one within this time, as with a short delivery timeout."""
 _SUSPECT_AFTER = 60.0
 _MAX_METADATA_AGE = 30.0
 """A client with older metadata is cut off from the brokers, which is an outage."""
@@ -34,6 +36,7 @@ class _Writes:
     failed: int = 0
     """The part of the difference that will never be acknowledged."""
     waits_since: float = math.inf
+    failed_at: float = -math.inf
 
     def update(self, entry: Mapping[str, int], failures: int, now: float, *, is_idle: bool) -> None:
         # The records of partition -1 wait for metadata, and are then counted again.
@@ -41,8 +44,10 @@ class _Writes:
         # The counters start again for a partition that was deleted.
         failed = failures + (self.failed if entry["msgs"] >= self.queued else 0)
         self.failed = difference if is_idle else min(failed, difference)
+        self.failed_at = now if failures else self.failed_at
         if difference == self.failed and not entry["msgq_cnt"] and not entry["msgs_inflight"]:
-            self.waits_since = math.inf
+            if entry["acked_msgid"] != self.acknowledged or now - self.failed_at >= _FAILURE_MEMORY:
+                self.waits_since = math.inf
         elif entry["acked_msgid"] != self.acknowledged or self.waits_since == math.inf:
             self.waits_since = now
         self.queued, self.acknowledged = entry["msgs"], entry["acked_msgid"]

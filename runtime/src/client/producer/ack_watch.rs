@@ -18,6 +18,9 @@ use crate::service::readiness::{Readiness, Stall};
 /// Longer than the election of a new leader takes.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
+/// A wait continues if another record follows a failed one within this time, as with a short delivery timeout.
+const FAILURE_MEMORY: Duration = Duration::from_secs(5);
+
 /// The partitions that one client writes to.
 pub(super) struct AckWatch {
     overdue: Duration,
@@ -33,6 +36,8 @@ struct WatchedPartition {
     reported: u64,
     /// Since when records have waited without an acknowledgement.
     since: Option<Instant>,
+    /// When a record last failed.
+    failed: Option<Instant>,
     leader: i32,
     stall: Option<(String, Stall)>,
 }
@@ -53,7 +58,9 @@ impl AckWatch {
         let partition = self.partitions.entry(id).or_default();
         partition.reported += records as u64;
         if written > 0 {
-            (partition.since, partition.stall) = (None, None);
+            (partition.since, partition.failed, partition.stall) = (None, None, None);
+        } else {
+            partition.failed = Some(Instant::now());
         }
     }
 
@@ -70,7 +77,8 @@ impl AckWatch {
                     partition.reported = partition.reported.saturating_sub(partition.accepted);
                 }
                 (partition.accepted, partition.leader) = (reported.msgs, reported.leader);
-                if statistics.msg_cnt == 0 || partition.accepted <= partition.reported {
+                let is_waiting = statistics.msg_cnt > 0 && partition.accepted > partition.reported;
+                if !is_waiting && partition.failed.is_none_or(|failed| failed.elapsed() >= FAILURE_MEMORY) {
                     (partition.since, partition.stall) = (None, None);
                 } else if partition.since.get_or_insert_with(Instant::now).elapsed() >= self.overdue {
                     let reason = format!(

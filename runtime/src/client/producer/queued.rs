@@ -49,7 +49,7 @@ impl QueuedRecords {
         current_caller().0 << GENERATION_BITS | generation as usize
     }
 
-    /// Takes back a record that the client has not accepted.
+    /// Removes a record that the client has not accepted.
     pub(super) fn withdraw(&self, receipt: usize) {
         self.settle(receipt, 1).unwritten -= 1;
     }

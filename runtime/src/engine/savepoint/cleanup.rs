@@ -87,7 +87,8 @@ fn has_answer_that_must_stay(client: &StandaloneConsumer, inputs: &[&str]) -> Ka
 pub(crate) fn delete_group(config: &ClientConfig) -> KafkaResult<()> {
     let group = config.get("group.id").unwrap_or_default();
     let admin: Authenticated<AdminClient<QuietContext>> = config.create_with_context(QuietContext)?;
-    let options = AdminOptions::new().request_timeout(Some(REQUEST_TIMEOUT));
+    // The request must not expire while its client exists; see `librdkafka::describe_group`.
+    let options = AdminOptions::new().request_timeout(Some(Duration::from_hours(1)));
     match wait(admin.delete_groups(&[group], &options))?.pop() {
         None | Some(Ok(_) | Err((_, RDKafkaErrorCode::GroupIdNotFound))) => Ok(()),
         Some(Err((_, code))) => Err(KafkaError::AdminOp(code)),
@@ -95,11 +96,14 @@ pub(crate) fn delete_group(config: &ClientConfig) -> KafkaResult<()> {
 }
 
 /// The client's own thread completes its requests, so this works inside and outside a runtime.
-fn wait<T>(request: impl Future<Output = T>) -> T {
-    let mut request = pin!(request);
+fn wait<T>(request: impl Future<Output = KafkaResult<T>>) -> KafkaResult<T> {
+    let (mut request, started) = (pin!(request), Instant::now());
     loop {
         match request.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(response) => return response,
+            Poll::Pending if started.elapsed() >= REQUEST_TIMEOUT => {
+                return Err(KafkaError::AdminOp(RDKafkaErrorCode::OperationTimedOut));
+            }
             Poll::Pending => thread::sleep(POLL_INTERVAL),
         }
     }

@@ -89,9 +89,10 @@ pub(crate) async fn run(
     service.set_waiting_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
     let (shutdown, is_static) = (service.shutdown().clone(), config.get("group.instance.id").is_some());
+    let owners = OwnerWatch::new(config::client_config(service), &leading_topics);
     let (ended, end) = oneshot::channel();
     let polling = move || {
-        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &shutdown);
+        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, owners, &shutdown);
         // Leave the group, or just close a static member, before reporting the outcome to the service.
         if is_static {
             close(client)
@@ -132,8 +133,9 @@ fn close(client: Arc<Authenticated<Client>>) {
 /// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
 fn poll_until_shutdown(
     client: &Client,
-    leading_topics: &[&'static str],
+    leading_topics: &[&str],
     topics: &[&str],
+    mut owners: OwnerWatch,
     shutdown: &Shutdown,
 ) -> Result<(), ServiceError> {
     if shutdown.is_set() {
@@ -144,7 +146,6 @@ fn poll_until_shutdown(
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
     let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
-    let mut owners = OwnerWatch::new();
     while !shutdown.is_set() {
         let is_admitted = member.savepoint.as_ref().is_none_or(|savepoint| savepoint.admits_member());
         match (std::mem::replace(&mut is_subscribed, is_admitted), is_admitted) {
@@ -182,7 +183,7 @@ fn poll_until_shutdown(
             member.update_suspended_lag(client);
             member.report_empty_assignment(client);
             fetches.check(client);
-            if is_subscribed && owners.needs_rejoin(client, leading_topics) {
+            if is_subscribed && owners.needs_rejoin(&member) {
                 client.unsubscribe();
                 is_subscribed = false;
             }
