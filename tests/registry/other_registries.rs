@@ -191,7 +191,9 @@ fn fill(url: &str) {
 #[track_caller]
 fn assert_restores(home: &Path, original: &str, target: &Standalone) {
     binary::run(home, &["registry", "import", "backup", "--yes", "--registry-url", target.url()]).expect_code(0);
-    let get = |url: &str, path: &str| registry::request("GET", &format!("{url}{path}"), None).unwrap().1;
+    let get = |url: &str, path: &str| {
+        registry::request("GET", &format!("{url}{path}"), None).expect("the registry responds").1
+    };
     let schemas = |url: &str| -> Vec<Option<Value>> {
         let schema = |id| serde_json::from_str(get(url, &format!("/schemas/ids/{id}"))["schema"].as_str()?).ok();
         (1..20).map(schema).collect()
@@ -204,13 +206,16 @@ fn assert_restores(home: &Path, original: &str, target: &Standalone) {
 
 #[track_caller]
 fn import_live_versions(servers: &str, url: &str) -> Outcome {
-    let home = tempfile::tempdir().unwrap();
+    let home = tempfile::tempdir().expect("a temporary directory");
     let imported =
         binary::run(home.path(), &["import", "depot", "--bootstrap-servers", servers, "--registry-url", url]);
     let output = imported.transcript();
     assert_contains(&output, &SKIPPED);
     assert_contains(&output, &["3 schemas;"]);
-    assert_contains(&fs::read_to_string(home.path().join("depot/schemas/parcel.avsc")).unwrap(), &["city"]);
+    assert_contains(
+        &fs::read_to_string(home.path().join("depot/schemas/parcel.avsc")).expect("the file was written"),
+        &["city"],
+    );
     imported
 }
 
@@ -219,7 +224,10 @@ fn team_with_subjects<'a>(servers: &'a str, url: &str) -> Team<'a> {
     let entries: String = (10..26).map(|n| format!("  s{n}: {{ file: s{n}.avsc, subject: s{n} }}\n")).collect();
     let team = Team::with_registry("depot", servers, url, &format!("schemas:\n{entries}"));
     for n in 10..26 {
-        team.write(&format!("s{n}.avsc"), record(&format!("S{n}"), "a")["schema"].as_str().unwrap());
+        team.write(
+            &format!("s{n}.avsc"),
+            record(&format!("S{n}"), "a")["schema"].as_str().expect("a schema is a string"),
+        );
     }
     team
 }
@@ -236,6 +244,7 @@ fn record(name: &str, field: &str) -> Value {
 
 #[track_caller]
 fn send(url: &str, method: &str, path: &str, body: &Value) {
-    let (status, response) = registry::request(method, &format!("{url}{path}"), Some(body)).unwrap();
+    let (status, response) =
+        registry::request(method, &format!("{url}{path}"), Some(body)).expect("the registry responds");
     assert_eq!(status, 200, "{method} {path}: {response}");
 }

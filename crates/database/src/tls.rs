@@ -175,6 +175,7 @@ impl From<std::io::Error> for Error {
 
 impl From<openssl::error::ErrorStack> for Error {
     fn from(stack: openssl::error::ErrorStack) -> Self {
-        Self::Connection(stack.errors().first().and_then(|it| it.reason()).unwrap_or("OpenSSL has failed").to_owned())
+        let reason = stack.errors().first().and_then(openssl::error::Error::reason);
+        Self::Connection(reason.unwrap_or("OpenSSL has failed").to_owned())
     }
 }

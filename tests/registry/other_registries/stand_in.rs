@@ -39,7 +39,7 @@ impl StandIn {
             let mut words = request.head.split(' ');
             let (method, target) = (words.next()?, words.next()?);
             let is_first = {
-                let mut log = log.lock().unwrap();
+                let mut log = log.lock().expect("the lock is not poisoned");
                 log.push((Instant::now(), target.to_owned()));
                 log.iter().filter(|(_, earlier)| earlier == target).count() == 1
             };
@@ -98,7 +98,7 @@ impl Dialect {
 }
 
 fn karapace_listing(all: Value, query: &BTreeMap<&str, &str>) -> Value {
-    let mut versions: Vec<Value> = serde_json::from_value(all).unwrap();
+    let mut versions: Vec<Value> = serde_json::from_value(all).expect("the listing is an array");
     if query.get("latestOnly") == Some(&"true") {
         let latest: BTreeMap<_, _> = versions.into_iter().map(|it| (it["subject"].to_string(), it)).collect();
         versions = latest.into_values().collect();

@@ -27,6 +27,7 @@ pub(super) fn files(description: &Description<'_>) -> impl Iterator<Item = File>
     needed.map(|(path, text)| File::generated(format!("{SOURCES}/topology/runtime/{path}"), with_header(text)))
 }
 
+#[expect(clippy::too_many_lines, reason = "it lists one file on each line")]
 fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
     let sources = runtime_sources!(
         "java/src/main/java/topology/runtime",

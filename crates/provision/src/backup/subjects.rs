@@ -63,7 +63,7 @@ impl Client {
             };
             match found {
                 Some(found) => {
-                    contents.versions.push(SchemaVersion { subject: name.into(), version, deleted, ..found })
+                    contents.versions.push(SchemaVersion { subject: name.into(), version, deleted, ..found });
                 }
                 None => contents.withheld.push((version, deleted)),
             }
@@ -105,7 +105,7 @@ impl Client {
         if subjects.iter().any(is_missed) || (!names.is_whole && names.has_round_length()) {
             scanned = scan(FAR)?;
         }
-        self.require_listed(listing, &Vec::from_iter(subjects.keys().map(|name| (*name).clone())), &scanned)?;
+        self.require_listed(listing, &subjects.keys().map(|name| (*name).clone()).collect::<Vec<_>>(), &scanned)?;
         for (name, subject) in subjects {
             for (version, deleted) in std::mem::take(&mut subject.withheld) {
                 subject.versions.push(SchemaVersion { deleted, ..self.scanned_version(name, version, &scanned)? });

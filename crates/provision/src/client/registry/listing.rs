@@ -239,7 +239,7 @@ pub fn latest_versions(client: &Client) -> Result<Vec<SchemaVersion>, Refusal> {
 }
 
 impl<T> Pages<T> {
-    /// Whether the length could be a limit that somebody has configured.
+    /// Whether the length could be a limit that an operator has configured.
     pub(crate) fn has_round_length(&self) -> bool {
         !self.entries.is_empty() && self.entries.len().is_multiple_of(100)
     }
