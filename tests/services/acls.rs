@@ -300,6 +300,11 @@ async fn attempt(cluster: &Listeners, acl: &Value, acls: &[Value]) -> KafkaResul
             let deleted = admin.delete_records(&at(name, Offset::Offset(0))?, &AdminOptions::new()).await?;
             deleted.elements().iter().try_for_each(TopicPartitionListElem::error)
         }
+        ("group", "delete") => {
+            let admin: AdminClient<DefaultClientContext> = config.create()?;
+            let deleted = admin.delete_groups(&[name], &AdminOptions::new()).await?;
+            deleted.into_iter().try_for_each(|group| group.map(drop).map_err(|(_, code)| KafkaError::AdminOp(code)))
+        }
         ("group", _) => {
             let consumer: BaseConsumer = config.set("group.id", name).create()?;
             let is_own_topic = |other: &&Value| other["principal"] == acl["principal"] && other["resource"] == "topic";
