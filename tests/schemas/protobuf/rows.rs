@@ -129,6 +129,8 @@ pub(crate) const ROWS: &[Row] = &[
         Rejects,
         STRICTER,
     ),
+    ("FIELD_NUMBER_CHANGED", ["message M { int32 a = 1; }", "message M { int32 a = 2; }"], Rejects, STRICTER),
+    ("ENUM_VALUE_NUMBER_CHANGED", ["enum E { A = 0; B = 1; }", "enum E { A = 0; B = 2; }"], Rejects, STRICTER),
     (
         "RESERVED_NUMBER_USED",
         ["message M { reserved 1; int32 b = 2; }", "message M { int32 a = 1; int32 b = 2; }"],

@@ -184,6 +184,15 @@ pub enum FixedLogical {
     Uuid,
 }
 
+/// Compares the types and where they are defined, but not the custom attributes of their files.
+impl PartialEq for Schemas {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { types, versions, roots, trees: _, definitions, wrappers, field_indexes: _ } = other;
+        (&self.types, &self.versions, &self.roots) == (types, versions, roots)
+            && (&self.definitions, &self.wrappers) == (definitions, wrappers)
+    }
+}
+
 impl Schemas {
     /// The named type with this id, which must come from this set.
     pub fn get(&self, id: TypeId) -> &NamedType {

@@ -19,7 +19,7 @@ pub struct Pins {
 }
 
 /// The types whose full name several files define.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Versions {
     /// Each file with the types of earlier files that it repeats.
     pub(super) copies: BTreeSet<(usize, TypeId)>,

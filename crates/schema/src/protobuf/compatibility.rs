@@ -3,6 +3,7 @@
 //! * `rules`: the rules, each with its explanation and fix.
 //! * `comparison`: the state of a comparison.
 //! * `messages`, `fields`, `oneofs` and `enums`: Confluent's rules, and additional hazards.
+//! * `numbers`: names that have another number.
 //! * `history`: hazards for later versions, such as numbers and names that can be reused.
 //! * `services`: hazards for RPC clients.
 
@@ -12,6 +13,7 @@ mod messages;
 mod fields;
 mod oneofs;
 mod enums;
+mod numbers;
 mod history;
 mod services;
 

@@ -44,6 +44,10 @@ pub(super) const AVRO: &[[&str; 2]] = &[
 ];
 
 pub(super) const PROTOBUF: &[[&str; 2]] = &[
+    [
+        "syntax = 'proto3'; message M { int32 a = 1; } enum E { A = 0; B = 1; }",
+        "syntax = 'proto3'; message M { int32 a = 2; } enum E { A = 0; B = 2; }",
+    ],
     ["syntax = \"proto3\"; package a; message M {}", "syntax = \"proto3\"; package b; message M {}"],
     ["syntax = \"proto3\"; package a; message M {}", "syntax = \"proto3\"; message M {}"],
     ["syntax = \"proto3\"; message M {}", "syntax = \"proto3\"; message M {} message N {}"],

@@ -45,6 +45,7 @@ impl Comparison<'_> {
                 (None, None) => {}
             }
         }
+        self.compare_value_numbers(path, enums);
         self.compare_first_values(path, enums);
         self.compare_enum_history(path, enums);
     }

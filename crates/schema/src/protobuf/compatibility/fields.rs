@@ -52,7 +52,12 @@ impl Comparison<'_> {
 
     fn compare_json_names(&mut self, path: Path, fields: &Sides<FieldDescriptor>) {
         let names = fields.map(FieldDescriptor::json_name);
-        if names.differ() {
+        // `json_name` is no remedy if the old name has moved to another number, which has its own rule.
+        let is_renumbered = || {
+            let [new, old] = self.new_and_old(fields.map(|field| field));
+            new.parent_message().get_field_by_name(old.name()).is_some_and(|moved| moved.number() != old.number())
+        };
+        if names.differ() && !is_renumbered() {
             let ([field, _], [new, old]) = (self.new_and_old(fields.map(display)), self.new_and_old(names));
             let what = format!("field {field} is `{new}` in JSON and was `{old}`");
             let help = format!("keep the JSON name with `[json_name = \"{old}\"]`");

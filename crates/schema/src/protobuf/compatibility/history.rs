@@ -49,7 +49,8 @@ impl Comparison<'_> {
         let free = Free { number: !reserved.has_number(i64::from(field.number())), name: name_is_free };
         let Some(what) = free.what("field", &display(field)) else { return };
         let path = self.enter_field(path, field);
-        let help = free.help(i64::from(field.number()), field.name());
+        let is_renumbered = messages.reader.get_field_by_name(field.name()).is_some();
+        let help = free.help(i64::from(field.number()), field.name(), is_renumbered);
         let difference = self.report(Kind::FieldRemovedWithoutReserved, path, what).help(help);
         difference.reader(&Locator::message(&messages.reader)).writer(&Locator::number(field));
     }
@@ -75,7 +76,7 @@ impl Comparison<'_> {
             let free = Free { number: !reserved.reader.has_number(number), name: name_is_free };
             let Some(what) = free.what("value", &enums::display(&value)) else { continue };
             let path = self.enter(path, &value.number());
-            let help = free.help(number, value.name());
+            let help = free.help(number, value.name(), enums.reader.get_value_by_name(value.name()).is_some());
             let difference = self.report(Kind::EnumValueRemovedWithoutReserved, path, what).help(help);
             difference.reader(&places().reader).writer(&enums::value_name(&value));
         }
@@ -104,7 +105,10 @@ impl Free {
         Some(format!("{kind} {display} is removed and {free}"))
     }
 
-    fn help(&self, number: i64, name: &str) -> String {
+    fn help(&self, number: i64, name: &str, is_renumbered: bool) -> String {
+        if is_renumbered {
+            return format!("keep `{name} = {number}`; if it must have its new number, add `reserved {number};`");
+        }
         let mut statements = Vec::new();
         if self.number {
             statements.push(format!("`reserved {number};`"));

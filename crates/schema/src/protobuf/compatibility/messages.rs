@@ -79,6 +79,7 @@ impl Comparison<'_> {
                 (None, None) => {}
             }
         }
+        self.compare_field_numbers(path, messages);
         self.compare_history(path, messages, &fields);
         let nested = messages.map(|message| message.child_messages().collect());
         let enums = messages.map(|message| message.child_enums().collect());

@@ -142,6 +142,14 @@ rules! {
         "A field is removed, and its number or name can be reused.",
         "A later field that reuses the number silently misreads old data.",
         "Add `reserved` statements for the number and the name.";
+    FieldNumberChanged "FIELD_NUMBER_CHANGED" Risky:
+        "A field keeps its name and has another number.",
+        "Only the number is encoded, so the field silently loses its value, or gets the value of another field.",
+        "Keep the number, and give a new field a name and a number that were never used.";
+    EnumValueNumberChanged "ENUM_VALUE_NUMBER_CHANGED" Risky:
+        "An enum value keeps its name and has another number.",
+        "Only the number is encoded, so the value is silently read as another one, or as an unknown one.",
+        "Keep the number, and give a new value a name and a number that were never used.";
     ReservedNumberUsed "RESERVED_NUMBER_USED" Risky:
         "A number that was reserved is a field, or is not reserved any more.",
         "It was reserved because existing data uses it for something else.",

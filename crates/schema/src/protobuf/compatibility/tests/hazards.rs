@@ -13,10 +13,20 @@ fn removed_fields_must_be_reserved() {
         ("int32 a = 1; reserved \"b\";", vec!["FIELD_REMOVED_WITHOUT_RESERVED #/M/2"]),
         ("int32 a = 1; reserved 2 to 5; reserved \"b\";", vec![]),
         // The name is still in use, so it is not free for reuse.
-        ("int32 a = 1; int32 b = 3; reserved 2;", vec![]),
+        ("int32 a = 1; int32 b = 3; reserved 2;", vec!["FIELD_NUMBER_CHANGED #/M/2"]),
     ] {
         assert_eq!(risky(new, old), expected, "{new}");
     }
+}
+
+#[test]
+fn a_name_must_keep_its_number() {
+    let swapped = risky("string payee = 1; string payer = 2;", "string payer = 1; string payee = 2;");
+    assert_eq!(swapped, ["FIELD_NUMBER_CHANGED #/M/1", "FIELD_NUMBER_CHANGED #/M/2"]);
+    let shifted = risky("enum E { A = 0; NEW = 1; B = 2; }", "enum E { A = 0; B = 1; }");
+    assert_eq!(shifted, ["ENUM_VALUE_NUMBER_CHANGED #/E/1"]);
+    let reordered = risky("string payee = 2; string payer = 1;", "string payer = 1; string payee = 2;");
+    assert_eq!(reordered, Vec::<String>::new());
 }
 
 #[test]
