@@ -31,6 +31,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use operate::internal::connect::Overrides;
 use provision::connection::Url;
+use topology::{Diagnostic, Severity};
 
 pub(crate) use self::access::{AccessArgs, AccessCommand, TopicOperation, WhoCanArgs, WhyArgs};
 pub(crate) use self::aggregates::{
@@ -132,6 +133,8 @@ pub(crate) enum Command {
     Lint(LintArgs),
     /// Explain a lint code and how to fix the problem
     Explain(ExplainArgs),
+    /// Move the manifest to the newest version, and keep its behaviour
+    Upgrade,
     /// Generate Rust, Python and Java code from the manifest
     Generate(GenerateArgs),
     /// Build the services, and report expression errors at their manifest lines
@@ -269,6 +272,23 @@ pub(crate) struct LintArgs {
     /// Apply the safe fixes to the manifest and its included files, then report the remaining findings.
     #[arg(long)]
     pub(crate) fix: bool,
+    #[command(flatten)]
+    pub(crate) warnings: WarningArgs,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct WarningArgs {
+    /// Report every warning as an error. Advice stays advice.
+    #[arg(long)]
+    deny_warnings: bool,
+}
+
+impl WarningArgs {
+    pub(crate) fn apply(&self, findings: &mut [Diagnostic]) {
+        for finding in findings.iter_mut().filter(|it| self.deny_warnings && it.severity == Severity::Warning) {
+            finding.severity = Severity::Error;
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

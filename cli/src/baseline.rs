@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use std::io;
 
 use operate::internal::git::{self, Revision};
-use topology::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
-use topology::load::ProjectFiles as _;
+use topology::internal::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
+use topology::internal::load::{Loaded, ProjectFiles as _};
+use topology::internal::{check_without_levels, with_levels};
 use topology::source::{FileId, Sources};
-use topology::{Diagnostic, Loaded, POLICY_VIOLATION, Severity};
+use topology::{Diagnostic, POLICY_VIOLATION, Severity};
 
 use crate::failure::Failure;
 use crate::project::Project;
@@ -29,18 +30,18 @@ pub(crate) fn add_package_findings(project: &mut Project, revision: &str) -> Res
     let harmless = [POLICY_VIOLATION, "package::runtime-version"];
     let can_generate =
         |found: &[Diagnostic]| found.iter().all(|it| it.severity < Severity::Error || harmless.contains(&it.code));
-    let new =
-        project.topology.as_ref().filter(|it| it.package().version.is_some() && can_generate(&project.diagnostics));
+    let is_usable = project.fatal_errors().all(|it| harmless.contains(&it.code));
+    let new = project.topology.as_ref().filter(|it| it.package().version.is_some() && is_usable);
     let Some(new) = new else { return Ok(()) };
     let Some((loaded, _)) = find(project, revision)? else { return Ok(()) };
     let Some(old) = loaded.topology.as_ref().filter(|it| it.package().version.is_some()) else { return Ok(()) };
-    let found = if can_generate(&topology::check(&loaded)) {
-        compatibility::internal::version_findings(new, old, &codegen::compare::internal::package_changes(new, old))
+    let found = if can_generate(&check_without_levels(&loaded, None)) {
+        compatibility::version_findings(new, old, &codegen::compare::internal::package_changes(new, old))
     } else {
         let message = format!("revision `{revision}` has errors, so its packages are not compared");
         vec![Diagnostic::warning(NOT_COMPARED, message).help("compare with a revision that `topology lint` accepts")]
     };
-    project.diagnostics.extend(found);
+    project.diagnostics.extend(with_levels(new, found));
     Ok(())
 }
 
@@ -51,14 +52,18 @@ pub(crate) fn compare(
     promise: Promise,
     sources: &mut Sources,
 ) -> Result<Comparison, Failure> {
+    let leveled = |findings: Vec<Diagnostic>| match &project.topology {
+        Some(topology) => with_levels(topology, findings),
+        None => findings,
+    };
     let Some((old, files)) = find(project, revision)? else {
         let message = format!("the project is new since revision `{revision}`, so there is nothing to compare");
         let note =
             "The revision has no manifest at this path, and no manifest with this name or these topics has been moved.";
         let findings = project.topology.iter().map(|_| Diagnostic::advice(NOT_COMPARED, &message).note(note)).collect();
-        return Ok(Comparison { findings, allowed: Vec::new() });
+        return Ok(Comparison { findings: leveled(findings), allowed: Vec::new() });
     };
-    let mut found = Vec::from_iter(not_compared(&old, revision));
+    let mut found = leveled(Vec::from_iter(not_compared(&old, revision)));
     let (Some(new_topology), Some(old_topology)) = (&project.topology, &old.topology) else {
         return Ok(Comparison { findings: found, allowed: Vec::new() });
     };
@@ -71,9 +76,9 @@ pub(crate) fn compare(
     };
     let Comparison { findings, allowed } = compatibility::compare(new_topology, old_topology, promise, &mut old_file);
     found.extend(findings);
-    let lock = files.read(codegen::lock::PATH).unwrap_or_default();
-    if codegen::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
-        found.extend(edits_with_upgrade(new_topology, old_topology));
+    let lock = files.read(codegen::internal::lock::PATH).unwrap_or_default();
+    if codegen::internal::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
+        found.extend(leveled(edits_with_upgrade(new_topology, old_topology)));
     }
     Ok(Comparison { findings: found, allowed })
 }
@@ -96,7 +101,7 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
     let mut files = Revision::open(&project.root, revision)?;
     let manifest = project.manifest.to_string_lossy();
     let mut old = match files.read(&manifest) {
-        Ok(text) => Some(topology::load_project(&manifest, text, &files)),
+        Ok(text) => Some(topology::internal::load::load_project(&manifest, text, &files)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => moved::find(project, revision, &mut files)?,
         Err(error) => {
             return Err(Failure::usage(format!("`{manifest}` cannot be read at revision `{revision}`"))
@@ -105,7 +110,7 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
         }
     };
     if let Some(topology) = old.as_mut().and_then(|old| old.topology.as_mut()) {
-        topology::rust::internal::read_lock(topology, &files);
+        topology::internal::rust::read_lock(topology, &files);
     }
     Ok(old.map(|old| (old, files)))
 }

@@ -10,12 +10,12 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use codegen::crates::service_crates;
+use codegen::internal::crates::service_crates;
 use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use operate::internal::local::running;
 use serde_json::Value;
-use topology::Topology;
+use topology::internal::ir::Topology;
 use worktree::Files;
 
 use self::progress::Progress;
@@ -70,7 +70,7 @@ pub(crate) async fn build(
     let began = Instant::now();
     let mut collected = CargoOutput::default();
     let services = service_crates(topology.as_declared());
-    if !codegen::is_rust_project(topology) {
+    if !codegen::internal::is_rust_project(topology) {
         if crate::toolchain::languages(topology.as_declared()).is_empty() {
             terminal.step("Skipped", "the build, because `topology` builds none of the services");
         }
@@ -136,7 +136,7 @@ fn has_packages(root: &Path) -> bool {
 /// The failure for directories under `services/` that the workspace includes although they are not Rust packages.
 fn non_packages(root: &Path) -> Option<Failure> {
     let workspace = Files::of(root).read_text("Cargo.toml").ok().filter(|text| text.contains("services/*"))?;
-    let excluded = codegen::project::rename::excluded(&workspace);
+    let excluded = codegen::internal::project::rename::excluded(&workspace);
     let entries = Files::of(root).list("services").ok()?;
     let mut folders: Vec<String> = entries.iter().map(|entry| format!("services/{}", entry.name.display())).collect();
     folders.retain(|folder| root.join(folder).is_dir() && !root.join(folder).join("Cargo.toml").exists());
@@ -201,7 +201,7 @@ impl CargoOutput {
     /// as rustc rendered them.
     fn explain(&self, project: &Project, topology: &Topology, terminal: Terminal, exit_description: &str) -> Failure {
         let read = |path: &str| Files::of(&project.root).read_text(path).ok();
-        let located = codegen::locate::compiler_diagnostics(topology, &self.compiler, &read);
+        let located = codegen::internal::locate::compiler_diagnostics(topology, &self.compiler, &read);
         terminal.findings(&project.sources, &located.diagnostics);
         for rendered in &located.others {
             terminal.report(rendered);

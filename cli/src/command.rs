@@ -9,6 +9,7 @@ pub(crate) mod graph;
 pub(crate) mod cost;
 pub(crate) mod export;
 pub(crate) mod lint;
+pub(crate) mod upgrade;
 pub(crate) mod new;
 pub(crate) mod import;
 pub(crate) mod doctor;
@@ -66,6 +67,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::New(args) => new::run(&args, terminal),
         Command::Lint(args) => lint::run(&args, &scope),
         Command::Explain(args) => explain::run(&args, terminal),
+        Command::Upgrade => upgrade::run(&scope),
         Command::Generate(args) => generate::run(&args, &scope),
         Command::Build(args) => build::run(&args, &scope),
         Command::Test(args) => test::run(&args, &scope),

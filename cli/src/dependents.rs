@@ -6,7 +6,7 @@ pub(crate) mod python;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
-use codegen::project::internal::{PackageId, dependency_paths, with_package_names};
+use codegen::internal::project::{PackageId, dependency_paths, with_package_names};
 use codegen::{File, Ownership};
 use worktree::{Entry, Files};
 

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use codegen::{File, Ownership, lock};
+use codegen::internal::lock;
+use codegen::{File, Ownership};
 pub(crate) use operate::internal::project::check_paths;
 use operate::internal::project::refused;
 use worktree::{Entry, Files};

@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
-use codegen::crates::service_crates;
+use codegen::internal::crates::service_crates;
 use launch::proc::identity::RunId;
 use operate::internal::local::services::{self, Instance};
-use operate::program::ServiceProgram;
-use operate::settings::require_flow_settings;
-use topology::Topology;
-use topology::ir::{Environment, Service};
+use operate::internal::program::ServiceProgram;
+use operate::internal::settings::require_flow_settings;
+use topology::internal::ir::{Environment, Service, Topology};
 
 use crate::cargo::{self, BuildOutput, Profile};
 use crate::command::Scope;

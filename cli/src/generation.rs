@@ -1,18 +1,17 @@
 //! Writes the generated code of a project, for `generate` and for every command that builds services.
 
-use codegen::project::internal::vendored_folder;
+use codegen::internal::project::vendored_folder;
 use codegen::{File, Options, Ownership};
-use topology::{Topology, json_schema};
+use topology::internal::ir::Topology;
+use topology::json_schema;
 
-use crate::dependents;
 use crate::disk::{self, Written};
 use crate::failure::Failure;
 use crate::plural::counted;
 use crate::project::Project;
-use crate::renamed;
-use crate::runtime_source;
 use crate::stubs::{self, Obsolete};
 use crate::terminal::Terminal;
+use crate::{dependents, renamed, runtime_source};
 
 const GENERATED: &str = "generated/";
 
@@ -81,7 +80,7 @@ pub(crate) fn report(written: &Written, terminal: Terminal) {
 pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>, Failure> {
     check_names(topology)?;
     let mut files =
-        codegen::generate(topology, &Options { vendored: runtime_source::vendored(&project.root, topology) });
+        codegen::internal::generate(topology, &Options { vendored: runtime_source::vendored(&project.root, topology) });
     if disk::read(&project.root.join(json_schema::FILE_NAME))?.is_some_and(|text| json_schema::is_generated(&text)) {
         let path = json_schema::FILE_NAME.to_owned();
         files.push(File { path, text: json_schema::text(), ownership: Ownership::Generated });
@@ -91,13 +90,13 @@ pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>,
 
 /// Fails if two merged branches have given one name to different types, because the code of one would get the wrong type.
 pub(crate) fn check_names(topology: &Topology) -> Result<(), Failure> {
-    let contested = topology::rust::internal::contested(topology);
+    let contested = topology::internal::rust::contested(topology);
     if contested.is_empty() {
         return Ok(());
     }
     let names = contested.iter().map(|(name, [first, second])| format!("`{name}` to both {first} and {second}"));
     let names = names.collect::<Vec<_>>().join(", and ");
-    Err(Failure::findings(format!("`{}` gives {names}; nothing was changed", codegen::lock::PATH)).help(
+    Err(Failure::findings(format!("`{}` gives {names}; nothing was changed", codegen::internal::lock::PATH)).help(
         "delete the lines of one type from that file, run `topology generate`, and use the type's new name in your code",
     ))
 }

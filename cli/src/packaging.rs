@@ -16,9 +16,9 @@ mod output;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use codegen::{File, Options, lock};
-use topology::Topology;
-use topology::ir::RuntimeDependency;
+use codegen::internal::lock;
+use codegen::{File, Options};
+use topology::internal::ir::{RuntimeDependency, Topology};
 
 pub(crate) use self::output::OutputDirectory;
 use crate::args::PackageLanguage;
@@ -59,13 +59,13 @@ pub(crate) enum Role {
 pub(crate) fn generate(topology: &Topology) -> Result<Vec<File>, Failure> {
     generation::check_names(topology)?;
     let runtime = RuntimeDependency::released(env!("CARGO_PKG_VERSION"), None);
-    Ok(codegen::generate(&topology.with_runtime_dependency(runtime), &Options::default()))
+    Ok(codegen::internal::generate(&topology.with_runtime_dependency(runtime), &Options::default()))
 }
 
 /// Whether the project's lock file has the names of the `generated` types.
 pub(crate) fn are_names_locked(root: &Path, generated: &[File]) -> Result<bool, Failure> {
-    let locked = disk::read(&root.join(lock::PATH))?.map(|text| lock::internal::names(&text));
-    let current = generated.iter().find(|file| file.path == lock::PATH).map(|file| lock::internal::names(&file.text));
+    let locked = disk::read(&root.join(lock::PATH))?.map(|text| lock::names(&text));
+    let current = generated.iter().find(|file| file.path == lock::PATH).map(|file| lock::names(&file.text));
     Ok(locked.unwrap_or_default() == current.unwrap_or_default())
 }
 

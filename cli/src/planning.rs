@@ -1,11 +1,11 @@
-//! Prepares and prints plans, for every command that shows or applies one. [`operate::plan`] computes them.
+//! Prepares and prints plans, for every command that shows or applies one. [`operate::internal::plan`] computes them.
 
 use operate::internal::plan;
-use operate::plan::PlanRequest;
+use operate::internal::plan::PlanRequest;
+use provision::internal::{Desired, Observed};
 use provision::runs::{Run, Runs};
-use provision::{Connection, Desired, Observed, Plan};
-use topology::Topology;
-use topology::ir::Environment;
+use provision::{Connection, Plan};
+use topology::internal::ir::{Environment, Topology};
 
 use crate::args::Format;
 use crate::failure::Failure;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use operate::program::Progress;
+use operate::internal::program::Progress;
 
 use crate::humanize::duration;
 use crate::plural::counted;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use operate::internal::project::{self, Reporter, without_byte_order_mark};
 pub(crate) use operate::internal::project::{OnDisk, Project, read_file, today};
-use topology::ir::Environment;
+use topology::Diagnostic;
+use topology::internal::ir::{Environment, Topology};
 use topology::source::Sources;
-use topology::{Diagnostic, Topology};
 
 use crate::args::Global;
 use crate::failure::Failure;

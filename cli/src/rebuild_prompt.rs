@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use operate::internal::rebuild::{RebuildReport, TopicReport};
 use operate::internal::remedy::Confirmation;
-use operate::rebuild::{RebuildReport, TopicReport};
 
 use crate::failure::Failure;
 use crate::plural::counted;

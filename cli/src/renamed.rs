@@ -7,11 +7,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use codegen::crates::{ServiceCrates, library_crates};
-use codegen::lock;
-use codegen::project::rename::{self, PackageNames};
-use topology::Topology;
-use topology::ir::Service;
+use codegen::internal::crates::{ServiceCrates, library_crates};
+use codegen::internal::lock;
+use codegen::internal::project::rename::{self, PackageNames};
+use topology::internal::ir::{Service, Topology};
 use worktree::Files;
 
 use crate::disk::{self, Written};

@@ -1,10 +1,10 @@
 //! Prints the reports of `operate` that several commands, or a command and the console, have in common.
 
-use operate::connectors::{
+use operate::dlq::DlqReplay;
+use operate::internal::connectors::{
     ConnectorChangeReport, ConnectorHealth, ConnectorOffset, ConnectorOperation, ConnectorState, ConnectorSummary,
     OperationVariant,
 };
-use operate::dlq::DlqReplay;
 use operate::offsets::OffsetChange;
 use operate::pause::ChangeOptions;
 use operate::text::harmless;

@@ -6,11 +6,10 @@
 use std::path::Path;
 
 use codegen::File;
-use codegen::project::internal::{is_vendored, vendored_crates, without_tests};
+use codegen::internal::project::{is_vendored, vendored_crates, without_tests};
 use include_dir::{Dir, include_dir};
 use sha2::{Digest as _, Sha256};
-use topology::Topology;
-use topology::ir::RuntimeSource;
+use topology::internal::ir::{RuntimeSource, Topology};
 use worktree::Files;
 
 use crate::dependents;

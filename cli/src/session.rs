@@ -1,10 +1,9 @@
 //! Connects a command to its cluster: loads the project, selects the environment, and opens a [`ClusterContext`].
 
-use operate::context::{ClusterContext, require_in_environment};
 use operate::internal::connect;
+use operate::internal::context::{ClusterContext, require_in_environment};
 use schema::suggest::nearest;
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
 use crate::args::Endpoints;
 use crate::command::Scope;

@@ -6,12 +6,12 @@
 
 use std::path::Path;
 
-use codegen::languages::layout;
-use codegen::project::internal::{PYPROJECT, PYTHON_INSTALLER};
-use codegen::project::workspace::with_exclusions;
-use codegen::{File, Ownership, lock};
-use topology::Topology;
-use topology::ir::Language;
+use codegen::internal::languages::layout;
+use codegen::internal::lock;
+use codegen::internal::project::workspace::with_exclusions;
+use codegen::internal::project::{PYPROJECT, PYTHON_INSTALLER};
+use codegen::{File, Ownership};
+use topology::internal::ir::{Language, Topology};
 use worktree::Files;
 
 use crate::dependents::python;

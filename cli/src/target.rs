@@ -11,7 +11,7 @@ use operate::internal::git;
 use provision::connection::Url;
 use provision::plan::Change;
 use provision::{Connection, Plan};
-use topology::ir::Environment;
+use topology::internal::ir::Environment;
 
 use crate::args::Endpoints;
 use crate::command::Scope;

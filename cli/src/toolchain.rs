@@ -12,12 +12,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use codegen::languages::layout;
+use codegen::internal::languages::layout;
 use launch::command::Helper;
 use launch::proc::identity::RunId;
 use operate::internal::local::services::PackageProgram;
-use topology::Topology;
-use topology::ir::{Language, Service};
+use topology::internal::ir::{Language, Service, Topology};
 use topology::name::ServiceName;
 
 use crate::cargo::{self, BuildOutput, Profile};

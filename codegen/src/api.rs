@@ -16,15 +16,14 @@ mod names;
 
 use std::collections::BTreeMap;
 
-use topology::Topology;
-use topology::compatibility::internal::PackageChanges;
-use topology::ir::Language;
+use topology::internal::compatibility::PackageChanges;
+use topology::internal::ir::{Language, Topology};
 
 use self::names::Names;
 use self::surface::{Ecosystem, PACKAGE, Surface};
-use crate::crates::{events_package, library_crates};
 use crate::file::{File, Options, Ownership};
-use crate::languages::description::Description;
+use crate::internal::crates::{events_package, library_crates};
+use crate::internal::languages::description::Description;
 
 /// The files of a package, and its API.
 #[derive(Default)]
@@ -56,7 +55,7 @@ pub fn package_changes(new: &Topology, old: &Topology) -> PackageChanges {
 }
 
 fn contents(topology: &Topology) -> BTreeMap<Ecosystem, PackageContent> {
-    let generated = crate::generate(topology, &Options { vendored: Vec::new() });
+    let generated = crate::internal::generate(topology, &Options { vendored: Vec::new() });
     // Only the services of a description depend on the language.
     let description = Description::new(topology, Language::Python);
     let names = definitions::names(topology, &description);

@@ -10,7 +10,7 @@ use std::fmt;
 use similar::TextDiff;
 
 use crate::file::{File, Ownership};
-use crate::lock;
+use crate::internal::lock;
 
 /// What only the other crates of this workspace use. It may change in any release.
 #[doc(hidden)]

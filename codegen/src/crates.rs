@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 use topology::name::ServiceName;
 
 /// The packages of one service.

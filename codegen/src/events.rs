@@ -25,7 +25,7 @@
 //! * `root`: which of them the crate root re-exports.
 //! * `runtime_version`: the check of the runtime's version.
 //!
-//! [`topology::rust`] has already chosen the Rust names and types for Avro.
+//! [`topology::internal::rust`] has already chosen the Rust names and types for Avro.
 
 pub mod source;
 mod record;
@@ -52,10 +52,10 @@ mod runtime_version;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
-use crate::crates::events_package;
 use crate::file::File;
+use crate::internal::crates::events_package;
 use crate::package::{Package, is_vendored};
 
 use companions::Companions;
@@ -78,7 +78,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
         description: &format!("The event types of `{}` and their codecs.", topology.name.value),
         dependencies,
     };
-    let roots: BTreeSet<_> = topology.schemas.iter().filter_map(topology::ir::Schema::avro_root).collect();
+    let roots: BTreeSet<_> = topology.schemas.iter().filter_map(topology::internal::ir::Schema::avro_root).collect();
     let contracts = topology.schemas().filter(|(id, _)| contract::has_references(topology, *id));
     let contracts: BTreeMap<_, _> =
         contracts.filter_map(|(id, schema)| Some((schema.avro_root()?, contract::of(topology, id)))).collect();

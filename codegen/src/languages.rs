@@ -21,8 +21,7 @@ pub(crate) mod template;
 pub(crate) mod python;
 pub(crate) mod java;
 
-use topology::Topology;
-use topology::ir::Language;
+use topology::internal::ir::{Language, Topology};
 
 use crate::file::File;
 use description::Description;
@@ -35,11 +34,9 @@ pub fn files(topology: &Topology) -> Vec<File> {
 /// The package of one language, even if no service uses it, and the stubs of its services.
 pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
     let description = Description::new(topology, language);
-    // `Binding` is released, so this list accompanies the description's topics.
-    let key_versions: Vec<_> = topology.topics.iter().map(|topic| topology.key_version(topic)).collect();
     let type_names = description.type_names(topology);
     match language {
-        Language::Python => python::files(topology, &description, &type_names, &key_versions),
-        Language::Java => java::files(topology, &description, &type_names, &key_versions),
+        Language::Python => python::files(topology, &description, &type_names),
+        Language::Java => java::files(topology, &description, &type_names),
     }
 }

@@ -17,12 +17,12 @@ use std::ops::Range;
 use serde::Deserialize;
 use serde_json::Value;
 use syn::spanned::Spanned as _;
-use topology::Topology;
 use topology::diagnostic::{Diagnostic, Severity};
+use topology::internal::ir::Topology;
 use topology::source::Location;
 
-use crate::services::expressions::{self, Site};
-use crate::services::names::{Names, StageNames};
+use crate::internal::services::expressions::{self, Site};
+use crate::internal::services::names::{Names, StageNames};
 use rustc::{Envelope, Message, RustcSpan};
 
 /// The code of diagnostics that come from rustc.

@@ -9,13 +9,13 @@ use std::fmt::Write;
 
 use serde::Serialize;
 use sha2::{Digest, Sha256};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use crate::file::File;
 use crate::render::HEADER;
 
 /// The path of the lock file.
-pub const PATH: &str = topology::rust::internal::LOCK_PATH;
+pub const PATH: &str = topology::internal::rust::LOCK_PATH;
 
 #[derive(Serialize)]
 struct Lock<'a> {
@@ -38,15 +38,9 @@ pub fn scaffolds(lock: &str) -> BTreeMap<String, String> {
     section(lock, "scaffolds")
 }
 
-/// Shared with the CLI. It is not a stable interface.
-#[doc(hidden)]
-pub mod internal {
-    use std::collections::BTreeMap;
-
-    /// The type that owns each generated name in a lock file; empty if it has none.
-    pub fn names(lock: &str) -> BTreeMap<String, String> {
-        super::section(lock, "names")
-    }
+/// The type that owns each generated name in a lock file; empty if it has none.
+pub fn names(lock: &str) -> BTreeMap<String, String> {
+    section(lock, "names")
 }
 
 fn section(lock: &str, name: &str) -> BTreeMap<String, String> {
@@ -84,7 +78,7 @@ pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
         version: 1,
         generator: env!("CARGO_PKG_VERSION"),
         schemas: topology.schemas.iter().map(|node| (node.name.as_str(), fingerprint(topology, node))).collect(),
-        names: topology::rust::internal::recorded(topology),
+        names: topology::internal::rust::recorded(topology),
         files: crate::vendor::hashes(files),
         scaffolds: of_services.map(|file| (file.path.as_str(), sha256(&file.text))).collect(),
     };
@@ -93,7 +87,7 @@ pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
     File::generated(PATH, text)
 }
 
-fn fingerprint(topology: &Topology, node: &topology::ir::Schema) -> String {
+fn fingerprint(topology: &Topology, node: &topology::internal::ir::Schema) -> String {
     match node.avro_root() {
         Some(root) => format!("{:016x}", topology.avro.fingerprint(&schema::avro::Type::Named(root))),
         None => sha256(&node.document.normalized()),

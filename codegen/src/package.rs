@@ -1,10 +1,9 @@
 //! The `Cargo.toml` of one package.
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value};
-use topology::Topology;
-use topology::ir::RuntimeSource;
+use topology::internal::ir::{RuntimeSource, Topology};
 
-use crate::crates::{events_alias, events_package};
+use crate::internal::crates::{events_alias, events_package};
 use crate::render::HEADER;
 
 /// The version of the user's packages, and of generated ones unless the manifest sets it.

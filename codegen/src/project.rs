@@ -21,20 +21,14 @@ mod dependents;
 pub use new::new_project;
 pub use scaffold::files;
 
-/// For the crates of this workspace. It may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use super::dependents::{PackageId, dependency_paths, with_package_names};
-    pub use super::new::{Starter, new_project_in};
-    pub use super::python_version::{
-        FILE as PYTHON_VERSION_FILE, OLDEST as OLDEST_PYTHON, minor as minor_python_version,
-    };
-    pub use super::workflow::provisioning_workflow;
-    pub use crate::languages::java::runtime_project as java_runtime_project;
-    pub use crate::languages::python::runtime_project as python_runtime_project;
-    pub use crate::languages::python::workspace::{PYPROJECT, PYTHON_INSTALLER};
-    pub use crate::package::is_vendored;
-    pub use crate::vendor::modules::without_tests;
-    pub use crate::vendor::selection::vendored_crates;
-    pub use crate::vendor::vendored_folder;
-}
+pub use crate::internal::languages::java::runtime_project as java_runtime_project;
+pub use crate::internal::languages::python::runtime_project as python_runtime_project;
+pub use crate::internal::languages::python::workspace::{PYPROJECT, PYTHON_INSTALLER};
+pub use crate::package::is_vendored;
+pub use crate::vendor::modules::without_tests;
+pub use crate::vendor::selection::vendored_crates;
+pub use crate::vendor::vendored_folder;
+pub use dependents::{PackageId, dependency_paths, with_package_names};
+pub use new::{Starter, new_project_in};
+pub use python_version::{FILE as PYTHON_VERSION_FILE, OLDEST as OLDEST_PYTHON, minor as minor_python_version};
+pub use workflow::provisioning_workflow;

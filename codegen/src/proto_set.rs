@@ -9,9 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 use schema::Document;
 use schema::protobuf::FileDescriptor;
-use topology::Topology;
-use topology::ir::{Schema, SchemaFile, SchemaId};
-use topology::rust::internal::{NameKey, NameScope};
+use topology::internal::ir::{Schema, SchemaFile, SchemaId, Topology};
+use topology::internal::rust::{NameKey, NameScope};
 use topology::source::FileId;
 
 /// The package of the types that every Protobuf library includes.

@@ -42,14 +42,14 @@ mod syntax;
 
 use codec::state_schema::{RETRACTING, are_equivalent};
 use quote::ToTokens as _;
-use topology::Topology;
-use topology::ir::{
+use topology::internal::ir::{
     Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage, StoredRows,
+    Topology,
 };
 use topology::name::TopicName;
 
-use crate::crates::{ServiceCrates, library_crates};
 use crate::file::File;
+use crate::internal::crates::{ServiceCrates, library_crates};
 use crate::package::{Dependency, Package};
 use crate::render;
 

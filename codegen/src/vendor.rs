@@ -15,8 +15,8 @@ pub(crate) mod modules;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file::File;
-use crate::languages::layout::PYTHON_SOURCES;
-use crate::lock::sha256;
+use crate::internal::languages::layout::PYTHON_SOURCES;
+use crate::internal::lock::sha256;
 use crate::render::HEADER;
 
 const RUNTIME: &str = "generated/runtime/";

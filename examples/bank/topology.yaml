@@ -1,7 +1,7 @@
 # An event-sourced bank. The aggregate `account` turns commands into events. `transfers` is a saga that moves money between
 # accounts exactly once, `ledger` projects the events into balances, and `wages` sends commands through a transactional outbox.
 topology: bank
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

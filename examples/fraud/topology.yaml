@@ -2,7 +2,7 @@
 # (Python) decides on them, and `ledger` (Rust) books them. `docs/guides/other-languages.md` builds the same services step by step.
 # It needs Python 3.11, a JDK 17 and Maven. Run `topology up` to start it.
 topology: fraud
-version: 1
+version: 2
 include: [teams/*/team.yaml, policies.yaml]
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/

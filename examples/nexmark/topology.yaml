@@ -1,6 +1,6 @@
 # The Nexmark queries q0 to q9, q11 and q15 to q20 over an online auction. `cargo xtask bench nexmark` runs them beside Flink.
 topology: nexmark
-version: 1
+version: 2
 
 runtime: { path: ../.. }
 

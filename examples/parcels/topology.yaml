@@ -2,7 +2,7 @@
 # turns them into tracking events (two Avro event types in one topic), notifications (JSON Schema) and claims (Protobuf).
 # Every key is a Protobuf message.
 topology: parcels
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

@@ -1,7 +1,7 @@
 # Change data capture: Debezium streams two tables from PostgreSQL, a processor totals the paid orders of each country,
 # and a JDBC sink writes the totals back. docs/guides/change-data-capture.md explains how to run it.
 topology: revenue
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

@@ -1,7 +1,7 @@
 # An order system. `checkout` produces orders, `revenue` turns paid orders into payments, and `billing` consumes payments.
 # `report` sums payments by region and minute and counts the words in order notes; `board` shows the results.
 topology: shop
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

@@ -1,6 +1,6 @@
 # An axum application with its own `main`, which produces through a generated client: see services/web.
 topology: storefront
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

@@ -1,7 +1,7 @@
 # A warehouse modelled as tables of shelves, suppliers and prices. The processors show joins, aggregations, windows and timers.
 # `topology test` runs the tests that each processor declares.
 topology: warehouse
-version: 1
+version: 2
 
 runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 

@@ -8,6 +8,7 @@ mod cluster;
 mod command_line;
 mod examples;
 mod exports;
+mod facade;
 mod futures;
 mod json_output;
 mod languages;

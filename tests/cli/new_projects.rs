@@ -67,8 +67,8 @@ fn the_services_follow_a_renamed_python_package() {
     binary::run(&root, &["generate"]).expect_code(0);
     write(&root, "generated/python/src/shop/__pycache__/topics.pyc", "");
     write(&root, "services/billing/rules.py", "import shop.topics\nfrom shopping import cart\n");
-    let package = "version: 1\npackage: { python: { name: acme-events, module: acme } }\n";
-    project::edit(&root.join("topology.yaml"), "version: 1\n", package);
+    let package = "version: 2\npackage: { python: { name: acme-events, module: acme } }\n";
+    project::edit(&root.join("topology.yaml"), "version: 2\n", package);
     assert_contains(&binary::run(&root, &["generate"]).expect_code(1).stderr, &["rules.py", "use `acme` there"]);
     project::edit(&root.join("services/billing/rules.py"), "shop.topics", "acme.topics");
     binary::run(&root, &["generate"]).expect_code(0);

@@ -120,8 +120,8 @@ fn uv_uses_the_index_of_pip() {
 fn the_runtime_is_not_taken_from_the_public_index() {
     let (_home, root) = create("shop", "python");
     let runtime =
-        format!("version: 1\npackage: {{ version: 1.0.0 }}\nruntime: {{ version: {} }}\n", env!("CARGO_PKG_VERSION"));
-    project::edit(&root.join("topology.yaml"), "version: 1\n", &runtime);
+        format!("version: 2\npackage: {{ version: 1.0.0 }}\nruntime: {{ version: {} }}\n", env!("CARGO_PKG_VERSION"));
+    project::edit(&root.join("topology.yaml"), "version: 2\n", &runtime);
     let variables = [("PIP_CONFIG_FILE", "/dev/null"), ("PIP_INDEX_URL", ""), ("PIP_FIND_LINKS", "")];
     assert_contains(&binary::run_with(&root, &["build"], &variables).expect_code(3).stderr, &["PIP_FIND_LINKS"]);
 

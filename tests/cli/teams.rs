@@ -15,7 +15,7 @@ fn a_new_project_rejects_an_override_of_another_teams_topic_until_it_is_delegate
     let team = "consumers: { monitor: { topics: [payments] } }
 environments: { kafka: { topics: { payments: { retention: 1h } } } }\n";
     fs::write(root.join("quality.yaml"), team).unwrap();
-    project::edit(&manifest, "version: 1\n", "version: 1\ninclude: [quality.yaml]\n");
+    project::edit(&manifest, "version: 2\n", "version: 2\ninclude: [quality.yaml]\n");
     for args in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
         let found = binary::run(&root, args).expect_code(1).stderr;
         assert!(found.contains("`quality.yaml` overrides topic `payments`"), "{found}");
@@ -23,8 +23,8 @@ environments: { kafka: { topics: { payments: { retention: 1h } } } }\n";
     project::edit(&manifest, "boundaries: true", "boundaries: false");
     assert!(binary::run(&root, &["lint"]).expect_code(0).stderr.contains("include::boundary"));
     project::edit(&manifest, "boundaries: false", "boundaries: true");
-    let delegation = "version: 1\ndelegations: [{ to: quality.yaml, may: [override], topics: [payments] }]\n";
-    project::edit(&manifest, "version: 1\n", delegation);
+    let delegation = "version: 2\ndelegations: [{ to: quality.yaml, may: [override], topics: [payments] }]\n";
+    project::edit(&manifest, "version: 2\n", delegation);
     assert_eq!(binary::run(&root, &["lint"]).expect_code(0).stderr.trim(), "no findings");
 }
 

@@ -1,7 +1,7 @@
 //! Arguments of `history` and `aggregates`.
 
 use clap::{Args, Subcommand};
-use operate::aggregates::Moment;
+use operate::internal::aggregates::Moment;
 use records::Point;
 
 use super::{Endpoints, Format};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use export::kubernetes::Namespace;
+use export::internal::kubernetes::Namespace;
 use export::{Credentials, ImagePattern};
 
 #[derive(Debug, Subcommand)]

@@ -7,7 +7,7 @@ use clap::Command;
 
 /// Each heading with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Project commands", &["new", "import", "lint", "explain", "generate", "build", "test", "package"]),
+    ("Project commands", &["new", "import", "lint", "explain", "upgrade", "generate", "build", "test", "package"]),
     (
         "Local development commands",
         &["up", "down", "status", "logs", "start", "stop", "restart", "scale", "env", "cluster"],

@@ -89,6 +89,8 @@ pub(crate) struct SchemaCheckArgs {
     #[arg(long, value_enum, default_value_t = LintFormat::Human)]
     pub(crate) format: LintFormat,
     #[command(flatten)]
+    pub(crate) warnings: super::WarningArgs,
+    #[command(flatten)]
     pub(crate) text: SchemaTextArgs,
 }
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use operate::internal::git::{self, Revision};
-use topology::load::ProjectFiles as _;
-use topology::{Loaded, Topology};
+use topology::internal::ir::Topology;
+use topology::internal::load::{Loaded, ProjectFiles as _};
 
 use crate::failure::Failure;
 use crate::project::Project;
@@ -28,7 +28,7 @@ pub(super) fn find(project: &Project, revision: &str, files: &mut Revision) -> R
         }
         path[..path.len() - name.len()].clone_into(&mut files.base);
         let Ok(text) = files.read(name) else { continue };
-        let old = topology::load_project(&path, text, &*files);
+        let old = topology::internal::load::load_project(&path, text, &*files);
         let Some(resemblance) = resemblance(now, &old) else { continue };
         let score = (resemblance, path.rsplit('/').zip(own.rsplit('/')).take_while(|(old, new)| old == new).count());
         if best.as_ref().is_none_or(|(highest, ..)| score.cmp(highest).is_gt()) {

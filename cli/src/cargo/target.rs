@@ -10,7 +10,7 @@
 
 use std::path::{Path, PathBuf};
 
-use codegen::crates::ServiceCrates;
+use codegen::internal::crates::ServiceCrates;
 use launch::command::{Helper, Stream};
 use serde_json::Value;
 use worktree::Files;

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use operate::internal::connect;
-use provision::Desired;
 use provision::desired::DesiredAccess;
+use provision::internal::Desired;
 use provision::observed::{Decision, ObservedAccess, ObservedAcl, decision};
 use provision::status::LAG_TIMEOUTS;
 use schema::suggest::nearest;
 use serde_json::{Map, Value, json};
-use topology::Topology;
-use topology::access::{Acl, DeclaredAcl, Operation, Right, declared};
+use topology::internal::access::{Acl, DeclaredAcl, Operation, Right, declared};
+use topology::internal::ir::Topology;
 
 use crate::args::{AccessCommand, Endpoints, Format, TopicOperation, WhoCanArgs, WhyArgs};
 use crate::command::Scope;
@@ -95,7 +95,7 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
 }
 
 fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<AccessReport, Failure> {
-    operate::context::require_in_environment(topology, &args.who)?;
+    operate::internal::context::require_in_environment(topology, &args.who)?;
     let service = topology.services.iter().find(|service| service.name.as_str() == args.who);
     let principal = service.map_or_else(|| args.who.clone(), |service| topology.principal(service).to_string());
     if !principal.contains(':') {
@@ -141,8 +141,9 @@ fn cluster_acls(
         let environment = scope.global.environment(topology)?;
         let connection = connect::connection(project, environment, endpoints.overrides())?.with_timeouts(LAG_TIMEOUTS);
         let everything = Desired { access: Some(DesiredAccess::default()), ..Desired::default() };
-        let observed =
-            interrupt::block_on(async { provision::observe(&connection, &everything).await.map_err(Failure::from) })?;
+        let observed = interrupt::block_on(async {
+            provision::internal::observe(&connection, &everything).await.map_err(Failure::from)
+        })?;
         Ok::<_, Failure>(observed.access)
     };
     let why = match observe() {

@@ -3,14 +3,14 @@
 mod schemas;
 mod snapshot;
 
-use operate::connectors::{
+use operate::internal::connectors::{
     self, ConnectorChange, ConnectorListing, ConnectorOffsets, ConnectorOperation, ConnectorSummary, OperationVariant,
 };
-use operate::context::ClusterContext;
+use operate::internal::context::ClusterContext;
 use operate::internal::databases;
 use operate::text::harmless;
+use provision::GroupStatus;
 use provision::lag::Quantity;
-use provision::{GroupStatus, Subscription};
 use serde_json::json;
 
 use crate::args::{ConnectorChangeArgs, ConnectorsCommand, ConnectorsStatusArgs, Format};
@@ -106,7 +106,7 @@ fn status(args: &ConnectorsStatusArgs, scope: &Scope) -> Result<(), Failure> {
     let listing = connectors::list(&context, args.connector.as_deref())?;
     let lags = lags(&context, &listing)?;
     let stale = operate::internal::snapshot::not_in_sync(&context, &listing, &scope.terminal)?;
-    let findings = match context.topology().zip(project) {
+    let findings = match operate::internal::context::manifest_of(&context).zip(project) {
         Some((topology, project)) => interrupt::block_on(async {
             Ok(databases::findings(topology, &project.root, args.connector.as_deref()).await)
         })?,
@@ -146,7 +146,8 @@ fn lags(
     context: &ClusterContext,
     ConnectorListing { connectors, .. }: &ConnectorListing,
 ) -> Result<Vec<Option<Quantity>>, Failure> {
-    let mut subscriptions = context.topology().map(Subscription::all).unwrap_or_default();
+    let mut subscriptions =
+        operate::internal::context::manifest_of(context).map(provision::internal::subscriptions).unwrap_or_default();
     subscriptions.retain(|known| connectors.iter().any(|sink| sink.group.as_deref() == Some(known.group.as_str())));
     if subscriptions.is_empty() {
         return Ok(vec![None; connectors.len()]);

@@ -6,8 +6,8 @@ mod listener;
 mod muted_groups;
 
 use operate::internal::console::{ActionTracker, Backend, Config, Loaded};
-use operate::monitor::ServiceAddress;
-use topology::Topology;
+use operate::internal::monitor::ServiceAddress;
+use topology::internal::ir::Topology;
 
 use self::adapter::Adapter;
 use crate::args::{ConsoleArgs, Endpoints};
@@ -37,7 +37,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let config = Config {
         target: target.recorded(),
         is_overridden: endpoints.bootstrap_servers.is_some(),
-        service_addresses: service_addresses(&args.services, loaded.context.topology())?,
+        service_addresses: service_addresses(&args.services, operate::internal::context::manifest_of(&loaded.context))?,
         actions: actions.clone(),
     };
     let served = interrupt::block_on(async {
@@ -60,7 +60,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             scope.terminal.info(WRITES_NOTICE);
         }
         let adapter = Adapter { backend: Backend::new(loaded, config)?, endpoints, allows_writes };
-        let served = console::serve_at(listener, access, external_url, adapter).await;
+        let served = console::internal::serve_at(listener, access, external_url, adapter).await;
         served.map_err(|error| Failure::environment("the console server failed").because(&error))
     });
     // An action that has stopped a service must start it again before the process exits.

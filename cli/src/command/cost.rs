@@ -6,9 +6,8 @@ mod text;
 
 use std::path::Path;
 
-use topology::Topology;
 use topology::cost::{self, Estimate, Load, Prices, Provider};
-use topology::ir::Environment;
+use topology::internal::ir::{Environment, Topology};
 
 use crate::args::{CostArgs, Format};
 use crate::baseline;
@@ -26,7 +25,7 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     }
     let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let load = Load { internet: args.internet.into(), ..Load::of(topology) };
+    let load = Load { internet: args.internet.into(), ..topology.cost_load() };
     let load = match args.measured {
         Some(period) => measured::load(load, period, &project, args, scope)?,
         None if load.is_idle() => return Err(without_traffic(&project, topology)),
@@ -71,7 +70,7 @@ fn compare(
             .help("compare with a revision that `topology lint` accepts"));
     };
     let topology = topology.with_environment(environment.map(|environment| environment.name.as_str()));
-    let load = Load { internet: estimator.load.internet, ..Load::of(&topology) };
+    let load = Load { internet: estimator.load.internet, ..topology.cost_load() };
     if load.is_idle() {
         return Err(Failure::usage(format!("no topic has `traffic` at revision `{revision}`"))
             .help("compare with a revision that declares `traffic`"));

@@ -1,8 +1,7 @@
 //! `destroy`: plans and applies the deletion of all resources that the manifest owns.
 
 use operate::internal::invocation::invocation;
-use operate::internal::plan::PlanInputs;
-use operate::plan::PlanReport;
+use operate::internal::plan::{PlanInputs, PlanReport};
 use provision::Purpose;
 use provision::claims::Deletion;
 

@@ -1,11 +1,11 @@
 //! `dlq`: lists, shows, replays and purges dead letters.
 
-use operate::context::{ClusterContext, VALUE_TYPE};
 use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
 use operate::internal::content::Content;
+use operate::internal::context::{ClusterContext, VALUE_TYPE};
 use records::Place;
 use serde_json::json;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use crate::args::{DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs, Format};
 use crate::command::Scope;
@@ -29,7 +29,8 @@ pub(crate) fn run(command: DlqCommand, scope: &Scope) -> Result<ExitStatus, Fail
 
 fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
-    let connectors = context.topology().into_iter().flat_map(Topology::existing_connectors);
+    let connectors =
+        operate::internal::context::manifest_of(&context).into_iter().flat_map(Topology::existing_connectors);
     let sinks: Vec<_> = connectors.filter(|sink| args.service.is_none() && sink.dead_letters.is_some()).collect();
     let queues = match &args.service {
         Some(name) => vec![DeadLetterQueue::open(&context, name)?],

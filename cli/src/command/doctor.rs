@@ -3,9 +3,10 @@
 mod toolchain;
 
 use operate::internal::{databases, plan};
-use provision::doctor::{Check, CheckStatus, diagnose};
+use provision::doctor::{Check, CheckStatus};
+use provision::internal::diagnose;
 use serde_json::json;
-use topology::ir::Cluster;
+use topology::internal::ir::Cluster;
 
 use crate::args::{DoctorArgs, Format};
 use crate::command::Scope;

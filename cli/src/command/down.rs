@@ -4,9 +4,9 @@ use launch::control;
 use launch::run::recover;
 use launch::supervisor::{Event, Urgency};
 use operate::internal::local::running;
+use operate::internal::processes::failed;
 use operate::internal::savepoint::stop_at_savepoints;
-use operate::local::failed;
-use topology::ir::{Cluster, Connector};
+use topology::internal::ir::{Cluster, Connector};
 
 use crate::args::DownArgs;
 use crate::command::Scope;

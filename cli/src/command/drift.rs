@@ -18,9 +18,9 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let desired = plan::declared(&planning::request(&project, topology, environment)).claimed_by(topology);
     let drift = unresponsive::block_on(&connection, scope.terminal, async {
         let Some(names) = &args.accept else {
-            return provision::drift(&connection, &desired).await.map_err(Failure::from);
+            return provision::internal::drift(&connection, &desired).await.map_err(Failure::from);
         };
-        let acceptance = provision::drift::accept(&connection, &desired, &names.iter().cloned().collect()).await?;
+        let acceptance = provision::internal::accept(&connection, &desired, &names.iter().cloned().collect()).await?;
         if let Some(name) = acceptance.unknown.first() {
             return Err(Failure::usage(format!(
                 "nothing was accepted: this manifest owns no topic or subject `{name}`"

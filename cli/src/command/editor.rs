@@ -2,7 +2,7 @@
 
 use std::io::{self, BufReader};
 
-use topology::load::ProjectFiles as _;
+use topology::internal::load::ProjectFiles as _;
 use worktree::Files;
 
 use crate::args::Global;

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use export::client::{ClientSettings, Role};
+use export::internal::client::{ClientSettings, Role};
 use operate::internal::connect::lookup;
 use operate::internal::local::{Endpoints, running};
 use provision::connection::{self, Url};
-use topology::Topology;
-use topology::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service};
+use topology::internal::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service, Topology};
 
 use crate::args::{ClientKind, EnvArgs, EnvFormat};
 use crate::command::Scope;
@@ -24,7 +23,7 @@ pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> 
     global.env = global.env.or_else(|| state.as_ref().map(|state| state.environment.clone()));
     let environment = global.environment(topology)?;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
-    operate::context::require_in_environment(topology, &args.service)?;
+    operate::internal::context::require_in_environment(topology, &args.service)?;
     let service = service(topology, &args.service)?;
     let role = role(args, service)?;
     let state = state.filter(|state| state.environment == environment.name.as_str());
@@ -62,7 +61,7 @@ fn role(args: &EnvArgs, service: &Service) -> Result<Option<Role>, Failure> {
     if args.format == EnvFormat::Dotenv {
         return Err(Failure::usage("the dotenv format always has the settings of all clients").help("omit `--client`"));
     }
-    if !role.is_needed_by(service) {
+    if !export::internal::client::needs_client(role, service) {
         return Err(Failure::usage(format!("`{}` {verb} no topics", service.name)).help("omit `--client`"));
     }
     Ok(Some(role))

@@ -7,12 +7,9 @@ mod resources;
 
 use std::path::Path;
 
-use export::{
-    Console, Credentials, Deployment, Exported, File, ImagePattern, Upgrade, asyncapi, compose, dockerfile, grafana,
-    kubernetes, systemd,
-};
-use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use export::internal::{Deployment, asyncapi, compose, dockerfile, grafana, kubernetes, systemd};
+use export::{Console, Credentials, Exported, File, ImagePattern, Upgrade};
+use topology::internal::ir::{Cluster, Environment, Topology};
 
 use crate::args::{AsyncapiFormat, ExportCommand, ExportOutput};
 use crate::command::Scope;
@@ -128,12 +125,12 @@ fn service_dockerfiles(
     (image, output): (Option<&ImagePattern>, &ExportOutput),
     scope: &Scope,
 ) -> Result<(), Failure> {
-    let (root, has_rust) = (project.root.as_path(), codegen::is_rust_project(topology));
+    let (root, has_rust) = (project.root.as_path(), codegen::internal::is_rust_project(topology));
     let of_rust = has_rust.then(|| (dockerfile::file(topology, root, image), dockerfile::context(topology, root)));
     let languages = topology.as_declared().languages().into_iter();
-    let has_python = topology.as_declared().services_in(topology::ir::Language::Python).next().is_some();
+    let has_python = topology.as_declared().services_in(topology::internal::ir::Language::Python).next().is_some();
     let declared = if has_python { interpreter::declared_version(root)? } else { None };
-    let python = declared.as_deref().unwrap_or(codegen::project::internal::OLDEST_PYTHON);
+    let python = declared.as_deref().unwrap_or(codegen::internal::project::OLDEST_PYTHON);
     let others = languages.map(|language| dockerfile::internal::of_language_with(topology, language, image, python));
     let files: Vec<_> = of_rust.into_iter().chain(others).collect();
     if files.is_empty() {

@@ -1,20 +1,17 @@
 //! `generate`: writes the generated code, or checks that it is up to date.
 
 use codegen::compare::DifferenceKind;
-use codegen::project::internal::vendored_folder;
-use topology::Topology;
+use codegen::internal::project::vendored_folder;
+use topology::internal::ir::Topology;
 use worktree::Files;
 
 use crate::args::GenerateArgs;
 use crate::command::Scope;
-use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::generation;
 use crate::project::Project;
-use crate::runtime_source;
-use crate::stubs;
 use crate::terminal::Terminal;
+use crate::{disk, generation, runtime_source, stubs};
 
 /// A few differences in a vendored runtime are edits, which are shown. More come from an upgrade, and take one line.
 const MAX_VENDORED_DIFFERENCES: usize = 5;

@@ -1,9 +1,8 @@
 //! `graph`: diagrams of the system.
 
 use schema::suggest::nearest;
-use topology::Topology;
-use topology::graph::{self, Entry, Graph};
-use topology::ir::{ConnectorId, TopicId};
+use topology::internal::graph::{self, Entry, Graph};
+use topology::internal::ir::{ConnectorId, TopicId, Topology};
 
 use crate::args::{GraphArgs, GraphFormat, GraphView};
 use crate::command::Scope;
@@ -66,7 +65,8 @@ fn impact(topology: &Topology, name: &str) -> Result<Graph, Failure> {
         Changed::Entry(_) => plain,
         Changed::Connector(_) => connector,
     };
-    let entries = Entry::all(topology).map(|entry| (entry.noun(), entry.name(topology), Changed::Entry(entry)));
+    let entries =
+        graph::entries(topology).map(|entry| (entry.noun(), graph::entry_name(topology, entry), Changed::Entry(entry)));
     let connectors = topology.connectors().map(|(id, it)| ("connector", it.name.as_str(), Changed::Connector(id)));
     let all: Vec<(&str, &str, Changed)> = entries.chain(connectors).collect();
     let found = all.iter().filter(|(kind, own, it)| *own == wanted(*it) && noun.is_none_or(|noun| noun == *kind));

@@ -1,6 +1,6 @@
 //! `history`: shows the events of an aggregate, and its state after each one.
 
-use operate::aggregates::{HistoryQuery, HistoryReport, TimelineEvent};
+use operate::internal::aggregates::{HistoryQuery, HistoryReport, TimelineEvent};
 use serde_json::json;
 
 use crate::args::{Format, HistoryArgs};

@@ -13,13 +13,13 @@ mod connectors;
 use std::path::Path;
 
 use codegen::File;
-use codegen::project::internal::provisioning_workflow;
+use codegen::internal::project::provisioning_workflow;
+use operate::internal::plan::PlanReport;
 use operate::internal::{connect, import, plan};
-use operate::plan::PlanReport;
 use provision::Connection;
 use topology::import::internal::import_surveyed;
 use topology::import::{Details, Found, Place};
-use topology::ir::Cluster;
+use topology::internal::ir::Cluster;
 
 use crate::args::{Endpoints, Format, Global, ImportProjectArgs};
 use crate::command::Scope;
@@ -49,7 +49,8 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         // A copy of the environment would name other workers, or none.
         (connection, written) = (connection.with_connect_at(url.clone(), connect::lookup), None);
     }
-    let mut observed = interrupt::block_on(async { provision::everything(&connection).await.map_err(Failure::from) })?;
+    let mut observed =
+        interrupt::block_on(async { provision::internal::everything(&connection).await.map_err(Failure::from) })?;
     let catalog = import::catalog(&connection)?;
     let (environment, place) = match written {
         Some(CopiedEnvironment { name, section }) => (name, Place::Written(section)),

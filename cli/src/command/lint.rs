@@ -1,8 +1,8 @@
 //! `lint`: checks the manifest, its schemas and its tests; with `--against`, also compatibility with a git revision.
 
-use topology::compatibility::Promise;
-use topology::effective::Resolved;
 use topology::fix::Change;
+use topology::internal::compatibility::Promise;
+use topology::internal::with_levels;
 
 use crate::args::{Emit, LintArgs, LintFormat};
 use crate::command::Scope;
@@ -28,19 +28,22 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let lacks_types =
         project.has_errors() && project.diagnostics.iter().any(|it| it.code == "connector::untyped-table");
     if let Some(topology) = project.topology.as_ref().filter(|_| !lacks_types) {
-        project.diagnostics.extend(operate::testing::validate(&topology.with_environment(None))?);
+        project
+            .diagnostics
+            .extend(with_levels(topology, operate::internal::testing::validate(&topology.with_environment(None))?));
         project.diagnostics.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     }
-    let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
-    let terminal = scope.terminal;
     if let Some(topology) = project.topology.as_ref().filter(|_| !project.has_errors()) {
         // All environments are checked, but an unknown `--env` is still a usage error. With errors in the manifest, the
         // environment may exist but have failed to load.
         scope.global.environment(topology)?;
     }
     if args.emit == Some(Emit::Resolved) {
-        return emit_resolved(&project, args.format, scope);
+        return emit_resolved(&mut project, args, scope);
     }
+    args.warnings.apply(&mut project.diagnostics);
+    let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
+    let terminal = scope.terminal;
     match args.format {
         LintFormat::Human => {
             terminal.findings(sources, diagnostics);
@@ -76,10 +79,10 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
 
 /// Prints the effective values to stdout, and the findings to stderr. The values are printed despite policy violations,
 /// because they help to explain those violations.
-fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
+fn emit_resolved(project: &mut Project, args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let effective = Resolved::of(topology, scope.global.environment(topology)?, &project.sources);
-    let text = match format {
+    let effective = topology.resolved(scope.global.environment(topology)?, &project.sources);
+    let text = match args.format {
         LintFormat::Human => effective.to_yaml(),
         LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),
         LintFormat::Sarif | LintFormat::Github => {
@@ -88,6 +91,7 @@ fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result
             );
         }
     };
+    args.warnings.apply(&mut project.diagnostics);
     scope.terminal.findings(&project.sources, &project.diagnostics);
     scope.terminal.result(&text);
     Ok(if project.has_errors() { ExitStatus::Findings } else { ExitStatus::Clean })

@@ -7,7 +7,7 @@ use launch::folder::EnvironmentFolder;
 use launch::logs::{Follow, tail};
 use operate::internal::local::names::{self, Process};
 use operate::internal::local::running;
-use operate::local::failed;
+use operate::internal::processes::failed;
 
 use crate::args::LogsArgs;
 use crate::command::Scope;

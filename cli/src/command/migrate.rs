@@ -4,12 +4,11 @@ mod resources;
 mod backfill;
 
 use operate::internal::migrate::{self, MigrationReport, PathMigration, ProcessorMigration, StoreReport};
+use operate::internal::plan::{PlanReport, PlanRequest};
 use operate::internal::{passwords, plan};
-use operate::plan::{PlanReport, PlanRequest};
 use provision::Plan;
 use provision::plan::Change;
-use topology::Topology;
-use topology::ir::{Cluster, Processor, Service};
+use topology::internal::ir::{Cluster, Processor, Service, Topology};
 
 use self::backfill::Backfills;
 use self::resources::MigrationResources;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use codegen::project::internal::{OLDEST_PYTHON, Starter, new_project_in};
+use codegen::internal::project::{OLDEST_PYTHON, Starter, new_project_in};
 use launch::proc::identity::RunId;
 
 use crate::args::{NewArgs, NewLanguage};

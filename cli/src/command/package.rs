@@ -2,8 +2,7 @@
 
 use clap::ValueEnum as _;
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::Language;
+use topology::internal::ir::{Language, Topology};
 
 use crate::args::{Format, PackageArgs, PackageLanguage};
 use crate::command::Scope;

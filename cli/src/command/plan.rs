@@ -3,8 +3,8 @@
 mod findings;
 mod price;
 
+use operate::internal::plan::PlanReport;
 use operate::internal::{affected, plan};
-use operate::plan::PlanReport;
 use provision::claims::Deletion;
 use provision::render::Review;
 

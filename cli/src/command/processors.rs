@@ -1,17 +1,15 @@
 //! `processors`: inspects, resets or moves the state of a stream processor.
 
 use codec::internal::adoption::AdoptRequest;
-use operate::context::ClusterContext;
-use operate::internal::adoption;
-use operate::internal::remedy::reset_effects;
-use operate::local;
-use operate::processor::{
+use operate::internal::context::ClusterContext;
+use operate::internal::processor::{
     self, Instances, ProcessorReport, ProcessorReset, Repartition, RepartitionReport, ResetReport, Wait, Watermark,
 };
+use operate::internal::remedy::reset_effects;
+use operate::internal::{adoption, processes};
 use records::timestamp;
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::{FlowRole, FlowTopic, Service};
+use topology::internal::ir::{FlowRole, FlowTopic, Service, Topology};
 
 use crate::args::{
     FlowFormat, ProcessorsAdoptArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
@@ -137,7 +135,8 @@ fn adopt(mut args: ProcessorsAdoptArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn find<'c>(context: &'c ClusterContext, name: &str) -> Result<(&'c Topology, &'c Service), Failure> {
     let missing = || Failure::usage(format!("cannot find processor `{name}` without a manifest"));
-    let topology = context.topology().ok_or_else(|| missing().help(session::MANIFEST_HELP))?;
+    let topology =
+        operate::internal::context::manifest_of(context).ok_or_else(|| missing().help(session::MANIFEST_HELP))?;
     Ok((topology, session::processor(topology, name)?))
 }
 
@@ -153,8 +152,8 @@ fn instances(
         return Ok(Instances::Named(args.at.clone()));
     };
     let environment = scope.global.environment(topology)?;
-    let state = local::state(folder)?.filter(|state| state.environment == environment.name.as_str());
-    Ok(Instances::Supervised(state.map(|state| local::addresses(&state, &args.processor)).unwrap_or_default()))
+    let state = processes::state(folder)?.filter(|state| state.environment == environment.name.as_str());
+    Ok(Instances::Supervised(state.map(|state| processes::addresses(&state, &args.processor)).unwrap_or_default()))
 }
 
 fn topic_table(ProcessorReport { processor, topics, .. }: &ProcessorReport) -> String {
@@ -216,7 +215,7 @@ fn diagram(topology: &Topology, service: &Service, report: &ProcessorReport) -> 
             None => "missing".to_owned(),
         }
     };
-    topology::graph::flow(topology, service, size).map(|graph| graph.mermaid()).unwrap_or_default()
+    topology::internal::graph::flow(topology, service, size).map(|graph| graph.mermaid()).unwrap_or_default()
 }
 
 fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {

@@ -4,9 +4,9 @@
 
 use operate::instance::{StateQuery, StateReport, StoreSummary};
 use operate::internal::local::running;
-use operate::local;
+use operate::internal::processes;
 use serde_json::Value;
-use topology::ir::Processor;
+use topology::internal::ir::Processor;
 
 use crate::args::{Format, QueryArgs};
 use crate::command::Scope;
@@ -54,7 +54,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
     } else {
         "run `topology up` to build and start the services that are new in the manifest".to_owned()
     };
-    let address = local::addresses(&state, name).into_iter().next();
+    let address = processes::addresses(&state, name).into_iter().next();
     address.ok_or_else(|| Failure::environment(format!("`{name}` is not running")).help(help))
 }
 

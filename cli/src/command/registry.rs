@@ -35,7 +35,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
 
     let connection = args.login_from_env.then(|| connect::named(&args.bootstrap_servers, None)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
-    config.client_properties.extend(connection.iter().flat_map(operate::context::properties));
+    config.client_properties.extend(connection.iter().flat_map(operate::internal::context::properties));
     let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();
     credentials.certificate().and_then(|_| credentials.token()).map_err(provision::Error::from)?;
     config.listen = args.listen;

@@ -1,8 +1,8 @@
 //! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
+use operate::internal::rebuild::Rebuild;
 use operate::internal::remedy::require_confirmation;
 use operate::offsets::Selection;
-use operate::rebuild::Rebuild;
 use operate::replay::{self, RangeReplay};
 
 use crate::args::ReplayArgs;

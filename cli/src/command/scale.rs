@@ -8,9 +8,8 @@ use launch::ProcessSpec;
 use launch::control::{self, Client};
 use launch::supervisor::{Changes, Others};
 use operate::internal::local::{names, running, scale};
-use operate::local::failed;
-use topology::Topology;
-use topology::ir::Service;
+use operate::internal::processes::failed;
+use topology::internal::ir::{Service, Topology};
 
 use crate::args::ScaleArgs;
 use crate::command::Scope;
@@ -57,7 +56,7 @@ fn warn_of_idle(topology: Option<&Topology>, name: &str, count: u32, terminal: T
     let service = topology.services.iter().find(|service| service.name.as_str() == name);
     let has_counts = |service: &&Service| service.reads().all(|id| topology[id.value].known_partitions().is_some());
     let partitions = service
-        .filter(|service| !service.is_external())
+        .filter(|service| service.has_process())
         .filter(has_counts)
         .map_or(0, |service| topology.most_instances(service));
     if partitions > 0 && count > partitions {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use launch::control;
 use launch::supervisor::{Action, Changes};
 use operate::internal::local::{names, running};
+use operate::internal::processes::failed;
 use operate::internal::savepoint::stop_at_savepoints;
-use operate::local::failed;
 
 use crate::args::ServicesArgs;
 use crate::command::Scope;

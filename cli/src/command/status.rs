@@ -5,7 +5,7 @@ mod guests;
 use group_status::AssessedGroup;
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
-use operate::connectors::{self, ConnectorSummary};
+use operate::internal::connectors::{self, ConnectorSummary};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::{connect, group_status};
 use provision::ClusterLiveness;

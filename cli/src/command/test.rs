@@ -1,10 +1,10 @@
 //! `test`: runs the tests of the manifest, and prints the expected and the actual records of those that fail.
 
-use operate::program::ServiceProgram;
-use operate::testing::{self, RecordDiff, TestReport, TestResult, TestRunner, TestSummary};
+use operate::internal::program::ServiceProgram;
+use operate::internal::testing::{self, RecordDiff, TestResult, TestRunner, TestSummary};
 use serde_json::Value;
 use topology::Diagnostic;
-use topology::ir::FAILED;
+use topology::internal::ir::FAILED;
 use topology::source::Sources;
 
 use crate::args::{Format, TestArgs};
@@ -29,7 +29,9 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if args.allow_empty && topology.processors().all(|(_, processor)| processor.tests.is_empty()) {
         match args.format {
             Format::Human => scope.terminal.info("the manifest has no tests"),
-            Format::Json => scope.terminal.result(&reports::json(&TestReport::new(&[], &project.sources))),
+            Format::Json => {
+                scope.terminal.result(&reports::json(&operate::internal::testing::test_report(&[], &project.sources)));
+            }
         }
         return Ok(ExitStatus::Clean);
     }
@@ -49,7 +51,7 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         results.push(result);
     }
-    let report = TestReport::new(&results, &project.sources);
+    let report = operate::internal::testing::test_report(&results, &project.sources);
     let TestSummary { passed, failed } = report.summary;
     match args.format {
         Format::Human if failed == 0 => scope.terminal.info(&format!("{passed} passed")),

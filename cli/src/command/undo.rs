@@ -3,7 +3,8 @@
 use operate::internal::invocation::invocation;
 use operate::internal::plan::{self, PlanInputs};
 use provision::claims::Deletion;
-use provision::{Desired, Invocation, Purpose};
+use provision::internal::Desired;
+use provision::{Invocation, Purpose};
 
 use crate::args::UndoArgs;
 use crate::command::Scope;

@@ -26,12 +26,11 @@ use operate::internal::local::services::{self, Instance, SharedInputs};
 use operate::internal::local::worker::LocalWorker;
 use operate::internal::local::{Endpoints, commands, console, ports, running, stand_ins};
 use operate::internal::plan::{self, PlanInputs};
+use operate::internal::processes::failed;
 use operate::internal::{connect, passwords};
-use operate::local::failed;
 use provision::plan::Notice;
 use provision::{Connection, Parallelism, Passwords, Plan, Purpose};
-use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use topology::internal::ir::{Cluster, Environment, Topology};
 
 use crate::args::UpArgs;
 use crate::cargo::Profile;
@@ -79,7 +78,7 @@ struct Job<'a> {
 struct Planned {
     connection: Connection,
     plan: Plan,
-    desired: provision::Desired,
+    desired: provision::internal::Desired,
 }
 
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -87,7 +86,7 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.deployable(scope.terminal)?;
     let instances = executables::instances(topology);
     let environment = scope.global.environment(topology)?;
-    let settings = services::settings(topology, environment, export::client::service_variables)?;
+    let settings = services::settings(topology, environment, export::internal::client::service_variables)?;
     running::check_links(&project)?;
     services::require_settings(&project, topology, environment)?;
     commands::check(&project, topology, scope.terminal)?;

@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use codegen::languages::layout::{self, PYTHON_SOURCES};
-use codegen::project::internal::PYPROJECT;
-use topology::Topology;
-use topology::ir::Language;
+use codegen::internal::languages::layout::{self, PYTHON_SOURCES};
+use codegen::internal::project::PYPROJECT;
+use topology::internal::ir::{Language, Topology};
 use worktree::Files;
 
 use crate::disk::{self, Written};

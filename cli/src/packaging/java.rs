@@ -43,7 +43,7 @@ pub(super) async fn bundle(
         Module {
             folder: "runtime",
             role: Role::Runtime,
-            files: below(&codegen::project::internal::java_runtime_project(), ""),
+            files: below(&codegen::internal::project::java_runtime_project(), ""),
         },
         Module { folder: "library", role: Role::Generated, files: below(generated, "generated/java/") },
     ];

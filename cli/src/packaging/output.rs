@@ -11,7 +11,7 @@ use launch::proc::identity::RunId;
 use operate::internal::project::refused;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use topology::Topology;
+use topology::internal::ir::Topology;
 use worktree::Files;
 
 use super::{Bundle, FileTree};

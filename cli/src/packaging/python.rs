@@ -27,7 +27,7 @@ const FIELDS: [(&str, &str); 5] = [
 ];
 
 pub(super) fn bundle(generated: &[File], output: &OutputDirectory) -> Result<Bundle, Failure> {
-    let runtime = codegen::project::internal::python_runtime_project();
+    let runtime = codegen::internal::project::python_runtime_project();
     let mut bundle = Bundle::new(PackageLanguage::Python);
     for (role, files, prefix) in
         [(Role::Runtime, runtime.as_slice(), ""), (Role::Generated, generated, "generated/python/")]

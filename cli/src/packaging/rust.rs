@@ -3,9 +3,9 @@
 //! Processors and aggregates are omitted: their crates are implementations, which include files of the project.
 
 use codegen::File;
-use codegen::crates::library_crates;
+use codegen::internal::crates::library_crates;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, table, value};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::{Bundle, FileTree, OutputDirectory, Package, Role, below, toml};
 use crate::args::PackageLanguage;

@@ -1,7 +1,7 @@
 //! Renders a record as one line: position, timestamp, key, value and headers.
 
-use operate::context::VALUE_TYPE;
 use operate::internal::content::{Content, hex, visible};
+use operate::internal::context::VALUE_TYPE;
 pub(crate) use operate::text::harmless;
 use records::Place;
 use serde_json::Value;

@@ -7,7 +7,7 @@ use std::fmt;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use codegen::languages::layout;
+use codegen::internal::languages::layout;
 use launch::command::Helper;
 use launch::java::{Java, Places};
 use launch::proc::identity::RunId;

@@ -11,10 +11,10 @@ use std::ffi::OsString;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 
-use codegen::languages::layout;
-use codegen::project::internal::{PYPROJECT, PYTHON_INSTALLER};
+use codegen::internal::languages::layout;
+use codegen::internal::project::{PYPROJECT, PYTHON_INSTALLER};
 use operate::internal::local::services::PackageProgram;
-use topology::ir::Language;
+use topology::internal::ir::Language;
 use topology::name::ServiceName;
 use worktree::Files;
 

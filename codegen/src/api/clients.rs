@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use topology::Topology;
-use topology::ir::{Payload, SchemaId, Service, ServiceKind, Side, Topic};
+use topology::internal::ir::{Payload, SchemaId, Service, ServiceKind, Side, Topic, Topology};
 
 use super::definitions::{Types, union};
 use super::surface::{Ecosystem, PACKAGE, Surface};
-use crate::languages::description::{Root, plain_json};
+use crate::internal::languages::description::{Root, plain_json};
 
 pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>) {
     if types.ecosystem == Ecosystem::Java && topology.package().java.as_ref().is_some_and(|java| java.spring_boot) {
@@ -50,7 +49,7 @@ fn payload(topology: &Topology, topic: &Topic, side: Side, types: &Types<'_>) ->
             }
         })
     };
-    let is_text = topic.is_unframed(side) && !plain_json::is_typed(topology, topic);
+    let is_text = side == Side::Value && topic.is_unframed(side) && !plain_json::is_typed(topology, topic);
     match topic.payload(side).value {
         Payload::Schema(_) if is_text && types.ecosystem != Ecosystem::Rust => "string".to_owned(),
         typed @ (Payload::Schema(_) | Payload::OneOf(_)) => {

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use heck::ToKebabCase as _;
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
-use topology::Topology;
-use topology::rust::internal::locked_types;
+use topology::internal::ir::Topology;
+use topology::internal::rust::locked_types;
 
 use super::surface::{Ecosystem, PACKAGE, Surface};
-use crate::events::constructor::MAX_PARAMETERS;
-use crate::languages::description::{Description, Field, Kind, Type};
+use crate::internal::events::constructor::MAX_PARAMETERS;
+use crate::internal::languages::description::{Description, Field, Kind, Type};
 
 /// The named types as one language sees them.
 pub(super) struct Types<'a> {

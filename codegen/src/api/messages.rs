@@ -4,7 +4,7 @@ use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto};
 
 use super::surface::{Ecosystem, PACKAGE, Surface};
-use crate::languages::description::ProtoFile;
+use crate::internal::languages::description::ProtoFile;
 
 struct FileItems<'s> {
     surface: &'s mut Surface,

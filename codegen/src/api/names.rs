@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::surface::Ecosystem;
 use crate::file::File;
-use crate::lock;
+use crate::internal::lock;
 
 /// The declared name of the type that owns each generated name, by the entry in the lock file.
 #[derive(Default)]
@@ -14,7 +14,7 @@ impl Names {
     pub(super) fn of(generated: &[File], ecosystem: Ecosystem) -> Self {
         let text = generated.iter().find(|file| file.path == lock::PATH).map_or("", |file| file.text.as_str());
         let scope = ecosystem.name().to_lowercase();
-        let entries = lock::internal::names(text).into_iter().filter(|(entry, _)| entry.starts_with(&scope));
+        let entries = lock::names(text).into_iter().filter(|(entry, _)| entry.starts_with(&scope));
         let owners = entries.filter_map(|(entry, owner)| {
             let (declared, _file) = owner.split_once(" in ")?;
             Some((entry, declared.to_owned()))

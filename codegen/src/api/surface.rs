@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use topology::Topology;
-use topology::ir::{Language, Service};
+use topology::internal::ir::{Language, Service, Topology};
 
 /// The item that contains all others.
 pub(super) const PACKAGE: &str = "the package";

@@ -7,7 +7,7 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 use schema::avro::Field;
 use schema::json::JsonKind;
-use topology::rust::{RustField, RustType};
+use topology::internal::rust::{RustField, RustType};
 
 use super::default;
 use super::source::Scope;

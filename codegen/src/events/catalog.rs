@@ -8,12 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::Format;
-use topology::Topology;
-use topology::ir::{ChoiceId, Payload, SchemaId, SchemaKind, Side};
-use topology::rust::ident::{allocate, upper_camel_case};
-use topology::rust::internal::is_in_prelude;
-use topology::rust::json::Kind;
-use topology::rust::{RustTypes, TypePath};
+use topology::internal::ir::{ChoiceId, Payload, SchemaId, SchemaKind, Side, Topology};
+use topology::internal::rust::ident::{allocate, upper_camel_case};
+use topology::internal::rust::json::Kind;
+use topology::internal::rust::{RustTypes, TypePath, is_in_prelude};
 
 use super::json::{CallerPaths, Json, ObjectMember};
 use super::protobuf::{MessageField, Protobuf};

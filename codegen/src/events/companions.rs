@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{NamedKind, Schemas, TypeId};
-use topology::rust::ident::allocate;
-use topology::rust::{RustType, RustTypes, TypePath, UnionId};
+use topology::internal::rust::ident::allocate;
+use topology::internal::rust::{RustType, RustTypes, TypePath, UnionId};
 
 use super::constructor;
 

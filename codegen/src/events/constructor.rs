@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::avro::{Field, NamedKind, Schemas, TypeId};
-use topology::rust::{RustField, RustType, RustTypes, TypePath};
+use topology::internal::rust::{RustField, RustType, RustTypes, TypePath};
 
 use super::companions::Companions;
 use super::source::{Scope, Source, ident};

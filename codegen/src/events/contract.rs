@@ -3,11 +3,10 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::Format;
-use topology::Topology;
-use topology::ir::SchemaId;
+use topology::internal::ir::{SchemaId, Topology};
 
 use super::record::text_literal;
-use crate::languages::description::{Contract, Reference};
+use crate::internal::languages::description::{Contract, Reference};
 
 pub(super) fn of(topology: &Topology, id: SchemaId) -> TokenStream {
     let Contract { format, name, text, refers_to, references, indexes, definition } = Contract::new(topology, id);

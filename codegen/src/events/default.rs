@@ -1,7 +1,7 @@
 //! Schema defaults as Rust expressions.
 //!
 //! A default is JSON that was validated against its type. Some cannot be expressed in Rust (see
-//! [`topology::rust::default`]); the record then has no `Default`.
+//! [`topology::internal::rust::default`]); the record then has no `Default`.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::avro::{Field, FixedLogical, Logical, NamedKind, Type, TypeId};
 use schema::json::{Json, JsonKind, Member};
-use topology::rust::{RustType, UnionId, default};
+use topology::internal::rust::{RustType, UnionId, default};
 
 use super::source::{Scope, ident};
 

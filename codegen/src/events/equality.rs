@@ -5,7 +5,7 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
-use topology::rust::{RustField, RustType, Union};
+use topology::internal::rust::{RustField, RustType, Union};
 
 use super::source::ident;
 

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::avro::{Field, TypeId};
-use topology::rust::ident::allocate;
-use topology::rust::{RustField, RustType};
+use topology::internal::rust::ident::allocate;
+use topology::internal::rust::{RustField, RustType};
 
 use super::source::{Scope, ident};
 

@@ -1,6 +1,6 @@
 //! Generates Rust structs and enums with Serde support from JSON Schemas.
 //!
-//! [`topology::rust::json`] chooses the type of each schema; this module emits the code.
+//! [`topology::internal::rust::json`] chooses the type of each schema; this module emits the code.
 //!
 //! * `code`: the type definitions.
 //! * `decode`: their deserialization.
@@ -23,9 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
-use topology::Topology;
-use topology::ir::SchemaId;
-use topology::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
+use topology::internal::ir::{SchemaId, Topology};
+use topology::internal::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
 
 use super::source::ident;
 use crate::render;
@@ -63,7 +62,7 @@ pub(crate) struct Json {
 impl Json {
     /// Resolves every JSON Schema; `reading` is the name of the deserialization module.
     pub(crate) fn new(topology: &Topology, reading: &str) -> Self {
-        let types = JsonTypes::new(topology);
+        let types = topology.json_types();
         let aliases = plain_keys::aliases(topology, &types);
         let mut branches = branches(&types);
         let targets: Vec<DefinitionId> = branches.iter().filter_map(|id| aliases.get(id).copied()).collect();

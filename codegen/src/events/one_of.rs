@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
-use topology::Topology;
-use topology::ir::{ChoiceId, Payload, SchemaId, Side};
-use topology::rust::TypePath;
-use topology::rust::ident::allocate;
+use topology::internal::ir::{ChoiceId, Payload, SchemaId, Side, Topology};
+use topology::internal::rust::TypePath;
+use topology::internal::rust::ident::allocate;
 
 use super::catalog::{Catalog, full};
 use super::source::ident;

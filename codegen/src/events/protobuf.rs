@@ -26,8 +26,7 @@ use prost_build::{Config, Module};
 use prost_types::FileDescriptorProto;
 use quote::quote;
 use syn::{Item, ItemMod, parse_quote};
-use topology::Topology;
-use topology::ir::{Schema, SchemaId, SchemaKind};
+use topology::internal::ir::{Schema, SchemaId, SchemaKind, Topology};
 
 use names::{NamedField, Names, Origin};
 

@@ -3,7 +3,7 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::avro::{Field, NamedKind, Type, TypeId};
-use topology::rust::{RustField, RustType};
+use topology::internal::rust::{RustField, RustType};
 
 use super::fields::{self, Target};
 use super::source::{Scope, ident};

@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use topology::Topology;
-use topology::rust::internal::{NameKey, NameScope, avro_file, locked_types, paths_mut};
-use topology::rust::{RustTypes, TypePath};
+use topology::internal::ir::Topology;
+use topology::internal::rust::{NameKey, NameScope, RustTypes, TypePath, avro_file, locked_types, paths_mut};
 
 use super::catalog::{Catalog, is_reserved};
 

@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, NamedType, Schemas, TypeId};
-use topology::rust::{RustType, RustTypes, TypePath, UnionId};
+use topology::internal::rust::{RustType, RustTypes, TypePath, UnionId};
 
 use super::companions::Companions;
-use super::view;
-use super::{doc, fixed, record, symbols, union};
+use super::{doc, fixed, record, symbols, union, view};
 use crate::render;
 
 /// The inputs for generating the events crate.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schema::avro::{File, NamedKind};
-use topology::rust::{RustTypes, default};
+use topology::internal::rust::{RustTypes, default};
 
 use super::companions::Companions;
 use super::{constructor, doc};

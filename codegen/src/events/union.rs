@@ -2,7 +2,7 @@
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
-use topology::rust::{Part, RustType, TypePath, Union, UnionId, Variant};
+use topology::internal::rust::{Part, RustType, TypePath, Union, UnionId, Variant};
 
 use super::source::{Scope, ident};
 use super::value::Place;

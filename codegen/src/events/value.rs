@@ -5,7 +5,7 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::Logical;
-use topology::rust::{NullPlace, RustType};
+use topology::internal::rust::{NullPlace, RustType};
 
 use super::source::{Scope, ident};
 

@@ -8,7 +8,7 @@ mod union;
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::rust::RustType;
+use topology::internal::rust::RustType;
 
 pub(super) use record::definition as record;
 pub(super) use union::definition as union;

@@ -3,7 +3,7 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::avro::TypeId;
-use topology::rust::RustType;
+use topology::internal::rust::RustType;
 
 use super::source::{Scope, ident};
 

@@ -1,7 +1,7 @@
 //! Describes the types, topics and services of a topology in terms that no language owns.
 //!
 //! Names are those of the schemas and the manifest. They may be keywords, and may repeat, so a language derives its
-//! identifiers with [`topology::rust::ident::allocate`]. Topic and group names have no environment prefix.
+//! identifiers with [`topology::internal::rust::ident::allocate`]. Topic and group names have no environment prefix.
 //!
 //! * `types`: the types of Avro and JSON Schema.
 //! * `protobuf`: the Protobuf files, whose types the language's Protobuf library defines.
@@ -19,8 +19,7 @@ mod services;
 
 use std::collections::BTreeMap;
 
-use topology::Topology;
-use topology::ir::Language;
+use topology::internal::ir::{Language, Topology};
 
 pub use contract::{Contract, Reference};
 pub use protobuf::ProtoFile;

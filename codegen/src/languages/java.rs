@@ -27,8 +27,8 @@ macro_rules! template {
 /// `fill!` for Java code. The library classes that the template mentions are imported.
 macro_rules! code {
     ($template:expr $(, $($values:tt)*)?) => {
-        $crate::languages::template::fill!(
-            &$crate::languages::java::source::with_references($template) $(, $($values)*)?
+        $crate::internal::languages::template::fill!(
+            &$crate::internal::languages::java::source::with_references($template) $(, $($values)*)?
         )
     };
 }
@@ -52,13 +52,13 @@ mod spring;
 mod maven;
 mod runtime;
 
-use topology::Topology;
-use topology::rust::internal::definition_keys;
+use topology::internal::ir::Topology;
+use topology::internal::rust::definition_keys;
 
 pub(crate) use names::default_packages;
 pub use runtime::project as runtime_project;
 
-use super::description::{Description, json_notations, plain_json, proto_paths};
+use super::description::{Description, json_notations, proto_paths};
 use crate::file::File;
 use packages::Packages;
 
@@ -66,21 +66,15 @@ use packages::Packages;
 const SOURCES: &str = "generated/java/src/main/java";
 
 /// The files of `generated/java`, and the scaffolds in `services/`.
-pub(super) fn files(
-    topology: &Topology,
-    description: &Description<'_>,
-    type_names: &[&str],
-    key_versions: &[Option<u32>],
-) -> Vec<File> {
+pub(super) fn files(topology: &Topology, description: &Description<'_>, type_names: &[&str]) -> Vec<File> {
     let keys = definition_keys(topology);
     let paths = proto_paths(topology);
-    let plain_json = plain_json::schemas(topology, description);
     let declare = |packages: Packages| {
         let mut model = model::Model::new(description, type_names, keys.clone(), packages);
         model.set_json_notations(&json_notations(topology));
         let protobuf = protobuf::Protobuf::new(&description.proto_files, &paths, &mut model.packages);
         let types = schemas::SchemaType::all(topology, description, &model, &protobuf);
-        let topics = topics::Topics::new(description, key_versions, &plain_json, &mut model, types);
+        let topics = topics::Topics::new(description, &mut model, types);
         let services = services::Services::claim(description, &mut model.packages);
         (model, protobuf, topics, services)
     };
@@ -88,7 +82,7 @@ pub(super) fn files(
     let (model, protobuf, topics, services) = declare(draft.packages.locked(topology));
     model.packages.record(topology);
     let spring = spring::is_enabled(topology).then(|| spring::files(description, &model.packages.root, &services));
-    let services = services::Services::new(topology, description, services, &topics);
+    let services = services::Services::new(description, services, &topics);
     let proto_files = protobuf.files();
     let stubs = description.stubs(topology);
     let mut files = maven::files(topology, &stubs, &proto_files);

@@ -1,7 +1,6 @@
 //! The paths that the generated files, the build and the exports agree on.
 
-use topology::Topology;
-use topology::ir::Language;
+use topology::internal::ir::{Language, Topology};
 use topology::name::ServiceName;
 
 /// The import root of the Python package.
@@ -59,7 +58,7 @@ pub fn extension(language: Language) -> &'static str {
 /// The directories that match the member patterns of the Cargo workspace, but are not Rust packages.
 pub fn non_rust_folders(topology: &Topology) -> Vec<String> {
     let topology = topology.as_declared();
-    let services = topology.deployed_services().filter(|service| topology.package_language(service).is_some());
+    let services = topology.deployed_services().filter(|service| service.package_language().is_some());
     let packages = topology.package_languages().into_iter().map(package_folder);
     packages.chain(services.map(|service| service_folder(&service.name))).collect()
 }

@@ -27,7 +27,7 @@ mod runtime;
 mod metadata;
 pub(crate) mod workspace;
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::description::Description;
 use super::layout::PYTHON_SOURCES;
@@ -40,12 +40,7 @@ pub(super) use names::package;
 pub use runtime::project as runtime_project;
 
 /// The files of `generated/python`, and the scaffolds in `services/`.
-pub(super) fn files(
-    topology: &Topology,
-    description: &Description<'_>,
-    type_names: &[&str],
-    key_versions: &[Option<u32>],
-) -> Vec<File> {
+pub(super) fn files(topology: &Topology, description: &Description<'_>, type_names: &[&str]) -> Vec<File> {
     let types = namespaces::types(topology, description, type_names);
     let names = &Names::new(topology, description, &types);
     let has_protobuf = !description.proto_files.is_empty();
@@ -55,7 +50,7 @@ pub(super) fn files(
         ("py.typed".to_owned(), format!("# {HEADER}\n")),
         ("events/__init__.py".to_owned(), events::module(names)),
         ("_schemas.py".to_owned(), topics::schemas(names)),
-        ("topics.py".to_owned(), topics::module(names, key_versions)),
+        ("topics.py".to_owned(), topics::module(names)),
         ("services/__init__.py".to_owned(), source::module("One module for each service in Python.", &[], "")),
     ];
     if has_protobuf {

@@ -9,9 +9,9 @@ macro_rules! fill {
     (@value $name:ident) => { &$name };
     (@value $name:ident $value:expr) => { &$value };
     ($template:expr $(, $name:ident $(= $value:expr)?)* $(,)?) => {
-        $crate::languages::template::render(
+        $crate::internal::languages::template::render(
             $template,
-            &[$((stringify!($name), $crate::languages::template::fill!(@value $name $($value)?))),*],
+            &[$((stringify!($name), $crate::internal::languages::template::fill!(@value $name $($value)?))),*],
         )
     };
 }

@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use super::Function;
 use super::rustc::{Message, RustcSpan};
-use crate::crates::{events_package, rust_name};
-use crate::services::names::Names;
+use crate::internal::crates::{events_package, rust_name};
+use crate::internal::services::names::Names;
 
 /// The maximum length of an expression that a help text quotes.
 const MAX_QUOTED_LENGTH: usize = 100;

@@ -5,12 +5,12 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::avro::{FixedLogical, Logical, NamedKind, TypeId};
-use topology::ir::{Payload, SchemaId};
-use topology::rust::RustType;
+use topology::internal::ir::{Payload, SchemaId};
+use topology::internal::rust::RustType;
 
-use crate::services::fields;
-use crate::services::names::{Names, ident};
-use crate::services::types::path;
+use crate::internal::services::fields;
+use crate::internal::services::names::{Names, ident};
+use crate::internal::services::types::path;
 
 /// The maximum nesting depth of a sample. A record that must contain itself has no finite value.
 const MAX_DEPTH: usize = 12;

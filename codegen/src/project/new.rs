@@ -9,9 +9,9 @@ use topology::name::TopologyName;
 use super::scaffold::GITIGNORE;
 use super::{python_version, workflow};
 use crate::file::File;
-use crate::languages::java::default_packages;
-use crate::languages::python::workspace;
-use crate::languages::template::fill;
+use crate::internal::languages::java::default_packages;
+use crate::internal::languages::python::workspace;
+use crate::internal::languages::template::fill;
 
 /// The language of the services of a new project.
 #[derive(Clone, Debug)]

@@ -10,9 +10,9 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use toml_edit::{Document, Item, TableLike};
 use topology::name::ServiceName;
 
-use crate::crates::{ServiceCrates, rust_name};
-use crate::services::flow::mentions;
-use crate::services::preamble::service_type;
+use crate::internal::crates::{ServiceCrates, rust_name};
+use crate::internal::services::flow::mentions;
+use crate::internal::services::preamble::service_type;
 
 /// The names in a service's package that depend on the name of the service.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,19 +8,20 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 use syn::ext::IdentExt as _;
 use syn::parse_quote;
-use topology::Topology;
-use topology::ir::{Consumer, Database, Payload, Processor, Producer, Service, ServiceKind, SettingKind, TopicId};
+use topology::internal::ir::{
+    Consumer, Database, Payload, Processor, Producer, Service, ServiceKind, SettingKind, TopicId, Topology,
+};
 
 use super::example::Examples;
-use crate::crates::{ServiceCrates, library_crates, rust_name, service_crates};
 use crate::file::File;
-use crate::languages::layout::non_rust_folders;
+use crate::internal::crates::{ServiceCrates, library_crates, rust_name, service_crates};
+use crate::internal::languages::layout::non_rust_folders;
+use crate::internal::services::flow::Method;
+use crate::internal::services::names::{Names, ident};
+use crate::internal::services::preamble::{output_type, service_type};
+use crate::internal::services::settings;
 use crate::package::{Dependency, Package, is_vendored};
 use crate::render;
-use crate::services::flow::Method;
-use crate::services::names::{Names, ident};
-use crate::services::preamble::{output_type, service_type};
-use crate::services::settings;
 
 /// The workspace lists its members by glob, so that a new service needs no change here.
 const WORKSPACE: &str = r#"[workspace]

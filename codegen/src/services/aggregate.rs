@@ -3,8 +3,10 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, Type};
-use topology::ir::{Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
-use topology::rust::{RustType, record};
+use topology::internal::ir::{
+    Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId,
+};
+use topology::internal::rust::{RustType, record};
 
 use super::constructor::Value;
 use super::fields::{self, Field};

@@ -5,12 +5,12 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::avro::TypeId;
-use topology::ir::SchemaId;
+use topology::internal::ir::SchemaId;
 
 use super::fields::{self, Field};
 use super::names::{Names, ident};
 use super::types::path;
-use crate::events::constructor::{self, Signature};
+use crate::internal::events::constructor::{self, Signature};
 
 /// A value for a field.
 pub(crate) struct Value<'a> {

@@ -6,15 +6,12 @@ use std::num::NonZeroU32;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Consumer, Reading, Service, TopicId};
+use topology::internal::ir::{Consumer, Reading, Service, TopicId};
 
-use super::Module;
 use super::names::Names;
 use super::parameter::Parameter;
-use super::preamble;
-use super::routes;
-use super::settings;
-use crate::events::doc;
+use super::{Module, preamble, routes, settings};
+use crate::internal::events::doc;
 
 pub(super) fn modules(names: &Names<'_>, service: &Service, consumer: &Consumer) -> Vec<Module> {
     vec![("src/lib.rs", library(names, service, consumer)), ("src/routes.rs", routes::module(names, service, consumer))]
@@ -55,7 +52,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         let deadline = preamble::duration(deadline);
         quote!(.deadline(#deadline))
     });
-    let batch_wait = names.topology.batch_wait(service).map(preamble::duration).map(|wait| quote!(.batch_wait(#wait)));
+    let batch_wait = consumer.batch_wait.map(preamble::duration).map(|wait| quote!(.batch_wait(#wait)));
     let concurrency = consumer.concurrency.map(|records| {
         let records = record_limit(records);
         quote!(.concurrency(#records))

@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use topology::expression::Used;
-use topology::ir::{Processor, RecordContext, Stage};
+use topology::internal::ir::{Processor, RecordContext, Stage};
 
 use super::fields;
 use super::flow::mentions;

@@ -3,17 +3,17 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Payload, Processor, Service};
-use topology::rust::ident::snake_case;
+use topology::internal::ir::{Payload, Processor, Service};
+use topology::internal::rust::ident::snake_case;
 
 use super::names::{Names, ident};
-use crate::events::one_of::alternatives;
+use crate::internal::events::one_of::alternatives;
 
 pub(super) const PATH: &str = "src/aggregate.rs";
 
 /// The Rust name of an aggregate: `Account`.
 pub(super) fn aggregate(service: &Service) -> Ident {
-    ident(&topology::rust::aggregate(&service.name))
+    ident(&topology::internal::rust::aggregate(&service.name))
 }
 
 /// The name of the enum of current events, if the aggregate upcasts old events.

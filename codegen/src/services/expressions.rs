@@ -3,7 +3,7 @@
 //! The functions have their own module, which glob-imports every event type. A record called `Output` or `Message` is
 //! therefore available to expressions, and does not collide with the names in the flow's module. Each function binds
 //! the fields that its expression uses and ends with the expression's unchanged tokens, which lets
-//! [`locate`](crate::locate) map compiler errors back to the manifest.
+//! [`locate`](crate::internal::locate) map compiler errors back to the manifest.
 //!
 //! The module `site` lists the expressions with their parameters and return types.
 
@@ -13,9 +13,8 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Lifetime, Stmt, TypeReference, parse_quote};
-use topology::Topology;
 use topology::expression::{Expression, Used};
-use topology::ir::{Payload, Processor, Service, Setting};
+use topology::internal::ir::{Payload, Processor, Service, Setting, Topology};
 
 use super::fields::{Bound, Field};
 use super::flow::mentions;
@@ -358,7 +357,7 @@ impl<'ast> Visit<'ast> for Printable {
 
 /// The processor whose expressions module is at this generated path.
 pub(crate) fn processor_at<'a>(topology: &'a Topology, path: &str) -> Option<&'a Processor> {
-    let crates = crate::crates::service_crates(topology);
+    let crates = crate::internal::crates::service_crates(topology);
     let folder = path.strip_suffix(PATH)?.strip_suffix('/')?;
     let owner = crates.iter().find(|crates| crates.library_folder == folder)?;
     topology.processors().find(|(service, _)| service.name == owner.service).map(|(_, processor)| processor)

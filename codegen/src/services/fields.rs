@@ -3,13 +3,13 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::avro::NamedKind;
-use topology::ir::{Payload, SchemaId, SchemaKind};
-use topology::rust::json::Shape;
-use topology::rust::{RustField, RustType};
+use topology::internal::ir::{Payload, SchemaId, SchemaKind};
+use topology::internal::rust::json::Shape;
+use topology::internal::rust::{RustField, RustType};
 
 use super::names::{Names, ident};
-use crate::events::json::ObjectMember;
-use crate::events::protobuf::{Accepts, MessageField};
+use crate::internal::events::json::ObjectMember;
+use crate::internal::events::protobuf::{Accepts, MessageField};
 
 /// A field of a record.
 #[derive(Clone, Debug)]

@@ -60,7 +60,7 @@ mod wiring;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use syn::parse_quote;
-use topology::ir::{
+use topology::internal::ir::{
     Deletion, FlowRole, Gives, Input, Join, Operation, Part, Payload, Processor, RecordContext, Retractions, Schedule,
     Service, Stage, StageId,
 };
@@ -85,7 +85,7 @@ pub(super) struct Flow<'a> {
     schedule: Schedule<'a>,
     pub(super) parts: Vec<Part>,
     state: StateNames,
-    event_time: topology::ir::EventTime,
+    event_time: topology::internal::ir::EventTime,
 }
 
 /// The properties of a stage that depend on its upstream and downstream stages.

@@ -13,14 +13,13 @@ use std::slice;
 
 use codec::flow_record::FlowRecord;
 use proc_macro2::Ident;
-use topology::Topology;
-use topology::ir::{FlowRole, Payload, Processor, TopicId};
+use topology::internal::ir::{FlowRole, Payload, Processor, TopicId, Topology};
+use topology::internal::rust::{RustTypes, ident as rust_ident};
 use topology::name::ServiceName;
-use topology::rust::{RustTypes, ident as rust_ident};
 
-use crate::events::catalog::Catalog;
-use crate::events::companions::Companions;
-pub(crate) use crate::events::source::ident;
+use crate::internal::events::catalog::Catalog;
+use crate::internal::events::companions::Companions;
+pub(crate) use crate::internal::events::source::ident;
 
 /// The Rust identifiers of a topology.
 pub(crate) struct Names<'a> {
@@ -39,7 +38,7 @@ impl<'a> Names<'a> {
     pub(crate) fn new(topology: &'a Topology) -> Self {
         let names: Vec<&str> = topology.topics.iter().map(|topic| topic.name.as_str()).collect();
         let topics = rust_ident::allocate(&names, rust_ident::snake_case, &BTreeSet::new());
-        let (types, catalog) = crate::events::root::names(topology);
+        let (types, catalog) = crate::internal::events::root::names(topology);
         let companions = Companions::new(&topology.avro, &types, &catalog.names_at_root());
         Self { topology, types, catalog, companions, topics, flow_records: OnceCell::new() }
     }

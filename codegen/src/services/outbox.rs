@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Database, Producer, Service, TopicId};
+use topology::internal::ir::{Database, Producer, Service, TopicId};
 
 use super::consumer::about;
 use super::names::Names;

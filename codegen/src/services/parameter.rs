@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Payload, Topic};
+use topology::internal::ir::{Payload, Topic};
 
 use super::names::{Names, ident};
 

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
-use topology::ir::{FailureRole, Guarantee, OnError, Reading, Start, Then};
+use topology::internal::ir::{FailureRole, Guarantee, OnError, Reading, Start, Then};
+use topology::internal::rust::ident::upper_camel_case;
 use topology::name::ServiceName;
-use topology::rust::ident::upper_camel_case;
 
 use super::names::{Names, ident};
-use crate::crates::{events_alias, rust_name};
-use crate::events::doc;
+use crate::internal::crates::{events_alias, rust_name};
+use crate::internal::events::doc;
 
 /// The names that generated libraries already use, so that a service's type cannot have them.
 const TAKEN: [&str; 34] = [

@@ -5,14 +5,12 @@ use std::collections::BTreeMap;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::compatibility::internal::{TableLookup, table_lookups};
-use topology::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
+use topology::internal::compatibility::{TableLookup, table_lookups};
+use topology::internal::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
 
-use super::Module;
 use super::flow::Flow;
 use super::names::{Names, StageNames, ident};
-use super::settings;
-use super::{decider, expressions, flow, preamble};
+use super::{Module, decider, expressions, flow, preamble, settings};
 
 pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
     let (stages, processor) = (StageNames::new(processor), &processor.without_unused_keys());

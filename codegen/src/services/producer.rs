@@ -3,15 +3,14 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Producer, Service, TopicId};
+use topology::internal::ir::{Producer, Service, TopicId};
 use topology::name::GroupId;
 
-use super::Module;
 use super::consumer::about;
 use super::names::{Names, ident};
 use super::parameter::Parameter;
 use super::preamble::service_type;
-use super::{outbox, settings};
+use super::{Module, outbox, settings};
 
 pub(super) fn modules(names: &Names<'_>, service: &Service, producer: &Producer) -> Vec<Module> {
     let library = match producer.outbox {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Consumer, Service, TopicId};
-use topology::rust::ident::{self as rust_ident, upper_camel_case};
+use topology::internal::ir::{Consumer, Service, TopicId};
+use topology::internal::rust::ident::{self as rust_ident, upper_camel_case};
 
 use super::names::{Names, ident};
 use super::preamble;

@@ -2,12 +2,11 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::Topology;
-use topology::ir::{Service, SettingKind};
+use topology::internal::ir::{Service, SettingKind, Topology};
 
 use super::names::ident;
 use super::preamble::service_type;
-use crate::events::doc;
+use crate::internal::events::doc;
 
 /// The struct `Settings`, with one field per setting; `None` if the service has no settings.
 pub(super) fn of(topology: &Topology, service: &Service) -> Option<TokenStream> {

@@ -1,6 +1,6 @@
 //! Adapts the syntax of a manifest expression to the function that it is compiled in.
 //!
-//! The tokens of the expression stay in their order, so that [`locate`](crate::locate) finds them again.
+//! The tokens of the expression stay in their order, so that [`locate`](crate::internal::locate) finds them again.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use quote::{ToTokens as _, quote};

@@ -1,13 +1,13 @@
 //! Tests how names and environments affect the generated crates.
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
-use crate::crates::service_crates;
 use crate::file::File;
+use crate::internal::crates::service_crates;
 
 fn load(manifest: &str) -> Topology {
     let read = |_: &str| Err(std::io::Error::from(std::io::ErrorKind::NotFound));
-    let loaded = topology::load("topology.yaml", manifest, &read);
+    let loaded = topology::internal::load::load("topology.yaml", manifest, &read);
     assert!(loaded.is_whole(), "{:#?}", loaded.diagnostics);
     loaded.topology.expect("the manifest has no errors")
 }
@@ -138,7 +138,7 @@ fn protobuf_state_embeds_descriptors_for_queries() {
                     processors: { writer: { flow: { sales: { OPERATION: sales }, copies: { from: sales, sink: copies } } } }";
     let generated = |operation: &str| {
         let read = |_: &str| Ok(b"syntax = \"proto3\"; message Sale { int64 pieces = 1; }".to_vec());
-        let loaded = topology::load("topology.yaml", manifest.replace("OPERATION", operation), &read);
+        let loaded = topology::internal::load::load("topology.yaml", manifest.replace("OPERATION", operation), &read);
         let topology = loaded.topology.expect("it has no errors");
         let state = super::files(&topology).into_iter().find(|file| file.path == "generated/writer/src/state.rs");
         (runtime_line(&topology), state.is_some_and(|file| file.text.contains(r#""Sale""#)))
@@ -157,7 +157,8 @@ fn protobuf_commands_embed_their_descriptors() {
         "sale.proto" => Ok(b"syntax = \"proto3\"; message Sale { int64 pieces = 1; }".to_vec()),
         _ => Ok(b"impl crate::Aggregate for crate::Writer { fn decide() {} fn evolve() {} }".to_vec()),
     };
-    let topology = topology::load("topology.yaml", manifest, &read).topology.expect("it can be generated");
+    let topology =
+        topology::internal::load::load("topology.yaml", manifest, &read).topology.expect("it can be generated");
     let state = super::files(&topology).into_iter().find(|file| file.path == "generated/writer/src/state.rs");
     assert!(state.is_some_and(|file| file.text.contains(r#""Sale""#)));
     assert!(runtime_line(&topology).contains(r#""protobuf""#), "{}", runtime_line(&topology));
@@ -242,7 +243,7 @@ consumers: { elsewhere: { topics: [lanes], external: true } }
     );
     let generated = |environment| {
         let options = crate::Options { vendored: Vec::new() };
-        let files = crate::generate(&topology.with_environment(Some(environment)), &options);
+        let files = crate::internal::generate(&topology.with_environment(Some(environment)), &options);
         files.into_iter().map(|file| (file.path, file.text)).collect::<Vec<_>>()
     };
     let files = generated("local");

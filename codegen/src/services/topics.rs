@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{Payload, Service, Side, SubjectNameStrategy, Topic, TopicId};
+use topology::internal::ir::{Payload, Service, Side, SubjectNameStrategy, Topic, TopicId};
 
 use super::names::{Names, ident};
-use crate::events::doc;
-use crate::events::one_of::alternatives;
+use crate::internal::events::doc;
+use crate::internal::events::one_of::alternatives;
 
 /// Generates `topics.rs`: one constant for each topic of a service, in manifest order.
 pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
@@ -30,7 +30,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
-        let version = key_version(names, topic);
+        let version = key_version(topic);
         let nulls = nulls(names, service, id);
         let limit = max_message_bytes(topic);
         quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #version #nulls #limit;)
@@ -54,8 +54,8 @@ fn nulls(names: &Names<'_>, service: &Service, topic: TopicId) -> TokenStream {
 }
 
 /// Passes the topic's `key_version`, if the manifest sets it.
-pub(super) fn key_version(names: &Names<'_>, topic: &Topic) -> Option<TokenStream> {
-    let version = Literal::u32_unsuffixed(names.topology.key_version(topic)?);
+pub(super) fn key_version(topic: &Topic) -> Option<TokenStream> {
+    let version = Literal::u32_unsuffixed(topic.key_version()?);
     Some(quote!(.with_key_version(#version)))
 }
 
@@ -72,7 +72,7 @@ fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream>
     let has_context = |schema| names.topology.subject_name(topic, side, schema).is_some_and(|it| it.starts_with(':'));
     let is_default = topic.strategy(side) == SubjectNameStrategy::Topic
         && matches!(payload, Payload::Schema(schema) if !has_context(schema));
-    if is_default || names.topology.is_unframed(topic, side) {
+    if is_default || topic.is_unframed(side) {
         return None;
     }
     let schemas = match payload {

@@ -4,11 +4,11 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::Format;
 use schema::avro::{Logical, TypeId};
-use topology::ir::{Payload, SchemaId, Side, Topic, TopicId};
-use topology::rust::{RustType, TypePath};
+use topology::internal::ir::{Payload, SchemaId, Side, Topic, TopicId};
+use topology::internal::rust::{RustType, TypePath};
 
 use super::names::{Names, ident};
-use crate::events::value::codec_name;
+use crate::internal::events::value::codec_name;
 
 /// How the types of the events crate are named: through a glob import, or qualified with `events::`.
 #[derive(Clone, Copy, PartialEq, Eq)]

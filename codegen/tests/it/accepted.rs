@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use topology_codegen::project::internal::vendored_folder;
+use topology_codegen::internal::project::vendored_folder;
 use topology_codegen::project::new_project;
 use topology_codegen::{File, lock};
 

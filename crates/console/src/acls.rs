@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use provision::internal::Authorization;
 use serde::Serialize;
-use topology::Topology;
-use topology::access::{Acl, Operation, Resource, Right};
+use topology::internal::access::{Acl, Operation, Resource, Right};
+use topology::internal::ir::Topology;
 
 /// The principal of a client that does not authenticate.
 pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";

@@ -34,11 +34,11 @@ const SCRIPT: &str = concat!(
 /// The path, the media type and the content of each asset.
 const ASSETS: [(&str, &str, &str); 6] = [
     ("/console.css", "text/css", STYLE),
-    ("/graph.css", "text/css", topology::graph::STYLE),
+    ("/graph.css", "text/css", topology::internal::graph::STYLE),
     ("/theme.js", "text/javascript", include_str!("assets/theme.js")),
     ("/uplot.js", "text/javascript", include_str!("assets/uplot/uPlot.iife.min.js")),
     ("/console.js", "text/javascript", SCRIPT),
-    ("/graph.js", "text/javascript", topology::graph::SCRIPT),
+    ("/graph.js", "text/javascript", topology::internal::graph::SCRIPT),
 ];
 
 static VERSION: LazyLock<String> = LazyLock::new(|| {

@@ -13,8 +13,8 @@ use serde::Serialize;
 
 use crate::freshness::{Measurement, Source};
 use crate::history::Verdict;
+use crate::internal::system::Comparison;
 use crate::poller::{PolledState, Replication};
-use crate::system::Comparison;
 use crate::ui::{Tone, units};
 
 /// The sources in which a problem can show.

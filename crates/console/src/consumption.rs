@@ -10,7 +10,7 @@ use monitoring::search::TRANSACTION;
 use provision::GroupStatus;
 use serde::Serialize;
 use serde_json::Value;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 /// The groups that read the topics of a timeline, declared or not.
 #[derive(Debug)]

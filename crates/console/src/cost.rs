@@ -6,8 +6,8 @@
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
-use topology::Topology;
 use topology::cost::{self, Estimate, Load, Part, Prices, Provider};
+use topology::internal::ir::Topology;
 use topology::source::Spanned;
 
 /// The cost categories with their titles, in display order.
@@ -81,7 +81,7 @@ fn number(field: &str, text: &str, range: RangeInclusive<f64>) -> Result<Option<
 impl Scenario {
     /// Estimates every provider; `None` if no topic has traffic.
     pub(crate) fn estimate(self, topology: &Topology, prices: &Prices) -> Option<CostReport> {
-        let declared = Some(Load::of(topology)).filter(|load| !load.is_idle())?;
+        let declared = Some(topology.cost_load()).filter(|load| !load.is_idle())?;
         let estimates = |load: &Load| -> Vec<Estimate> {
             let estimate = |provider| cost::estimate(provider, load, prices, self.region.as_deref());
             Provider::ALL.into_iter().filter_map(estimate).collect()
@@ -105,6 +105,6 @@ impl Scenario {
                 topic.config.insert("retention.ms".to_owned(), Spanned { value, location: topic.declared });
             }
         }
-        Load { internet: self.internet_gb.unwrap_or_default(), ..Load::of(&topology) }
+        Load { internet: self.internet_gb.unwrap_or_default(), ..topology.cost_load() }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use topology::graph::{Graph, Overlay};
+use topology::internal::graph::{Graph, Overlay};
 
 use crate::poller::lock;
 

@@ -12,10 +12,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::attention::{Reason, reasons};
+use crate::internal::system::Comparison;
 use crate::metric_totals;
 use crate::offset_history::{OffsetHistory, Point};
 use crate::poller::{PolledState, Replication};
-use crate::system::Comparison;
 
 /// The data of a [`SystemDocument`]. It shares the large results, so that polling continues while they are sent.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 //!
 //! | subject | modules |
 //! |---|---|
-//! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy |
+//! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS; `external_url`, the address behind a proxy; `facade`, the released API |
 //! | polling | `poller`, in the background; `freshness` dates and schedules its polls, with `clock`; `subject_names` caches the subjects; `tail` and `scans` read records, for the request from `search_query` and `zone` |
 //! | history | `group_lag` and `record_counts` look up the latest figures; `offset_history` and `history` retain a group's lag; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
 //! | analysis | `attention` lists problems, except those of `muted` groups; `live` and `diagram_cache` draw the data flow; `scrape` and `metric_totals` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` and `consumption` follow a key |
@@ -11,7 +11,6 @@
 //!
 //! History, analysis and output do no I/O.
 
-pub mod system;
 pub mod action;
 pub mod access;
 mod external_url;
@@ -53,15 +52,24 @@ mod assets;
 mod routes;
 mod mount;
 mod server;
+#[cfg(not(without_facade))]
+mod facade;
+
+/// For the crates of this workspace. It may change in any release.
+///
+/// The facade has a public module with the name of this one, whose file is beside those of all other modules.
+#[doc(hidden)]
+#[path = ""]
+pub mod internal {
+    pub mod system;
+
+    pub use crate::server::serve_at;
+}
 
 pub use access::Access;
 pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor, ConnectorAction};
 pub use external_url::ExternalUrl;
-pub use monitoring::Apply;
-pub use monitoring::{SchemaField, SchemaFields};
-pub use monitoring::{connectors, messages, omission, search};
-pub use server::{serve, serve_at};
-pub use system::{
-    Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Version, Versions, Wanted,
-};
+#[cfg(not(without_facade))]
+pub use facade::*;
+pub use monitoring::{Apply, SchemaField, SchemaFields, connectors, messages, omission, search};

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::{FailureRole, Join, Operation, Service, TopicId};
+use topology::internal::ir::{FailureRole, Join, Operation, Service, TopicId, Topology};
 
 /// A topic to search for a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

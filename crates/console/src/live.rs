@@ -9,9 +9,8 @@ mod traffic;
 use std::collections::{BTreeMap, BTreeSet};
 
 use provision::GroupStatus;
-use topology::Topology;
-use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
-use topology::ir::{Connector, Service};
+use topology::internal::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
+use topology::internal::ir::{Connector, Service, Topology};
 use topology::name::{GroupId, TopicName};
 
 use crate::poller::PolledState;
@@ -172,12 +171,12 @@ mod tests {
     use std::io;
 
     use monitoring::Sample;
+    use provision::internal::{Desired, Observed};
     use provision::observed::{ObservedTopic, PartitionLag};
-    use provision::{Desired, Observed};
-    use topology::graph::Health;
+    use topology::internal::graph::Health;
 
     use super::*;
-    use crate::system::Comparison;
+    use crate::internal::system::Comparison;
 
     const MANIFEST: &str = "\
 topology: shop
@@ -204,13 +203,15 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
 
     #[test]
     fn differences_from_the_manifest_are_marked() {
-        let loaded = topology::load("topology.yaml", MANIFEST, &|_| Err(io::Error::from(io::ErrorKind::NotFound)));
+        let loaded = topology::internal::load::load("topology.yaml", MANIFEST, &|_| {
+            Err(io::Error::from(io::ErrorKind::NotFound))
+        });
         let topology = loaded.topology.unwrap();
         let desired = Desired::for_environment(&topology, &topology.environments[0]);
         let names = ["orders", "stray", "_schemas"].map(|name| (name.to_owned(), ObservedTopic::default()));
         let topics = BTreeMap::from(names);
         let observed = Observed { brokers: 3, topics, ..Observed::default() };
-        let plan = provision::plan(&desired, &observed);
+        let plan = provision::internal::plan(&desired, &observed);
         let groups =
             vec![group("shop-billing", 1, "orders"), group("shop-board", 0, "notes"), group("spy", 1, "orders")];
         let mut polled = PolledState::new(Ok(Comparison {

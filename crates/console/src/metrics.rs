@@ -21,8 +21,8 @@ use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
 use provision::{ClusterLiveness, Layout};
 
 use crate::freshness::{Measurement, Source};
+use crate::internal::system::Comparison;
 use crate::poller::{PolledState, Replication, SharedLayout};
-use crate::system::Comparison;
 
 /// Selects the low or high watermark of a partition.
 type WaterMark = fn(&Partition) -> Option<i64>;

@@ -19,7 +19,7 @@ use monitoring::connectors::ConnectorSummary;
 use provision::lag::{GroupBacklog, LagReport, Progress};
 use provision::{ClusterLiveness, GroupStatus};
 use tokio::sync::oneshot;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use self::cluster::BrokerObservations;
 pub(crate) use self::cluster::{Replication, SharedLayout};
@@ -29,10 +29,10 @@ use crate::events::{self, Events};
 use crate::freshness::Freshness;
 use crate::history::{DAY_MS, History, SPARSE_MS};
 use crate::history_line::HistoryLine;
+use crate::internal::system::Comparison;
 use crate::muted::MutedGroups;
 use crate::scrape::Instances;
 use crate::series::{Key, Metric, Store};
-use crate::system::Comparison;
 use crate::throughput::Throughput;
 use crate::units;
 

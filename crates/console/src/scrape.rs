@@ -16,7 +16,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use monitoring::InstanceScrape;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 pub(crate) use self::exposition::{Counter, Counts, Exposition};
 pub(crate) use self::instance::{Instance, Period};

@@ -15,8 +15,8 @@ use tokio::net::TcpListener;
 
 use crate::access::{Access, Guard, TlsListener};
 use crate::external_url::ExternalUrl;
+use crate::internal::system::System;
 use crate::poller::Poller;
-use crate::system::System;
 use crate::{assets, mount, routes, ui};
 
 /// The Content Security Policy: a page may load only the console's own styles, scripts and data.
@@ -25,15 +25,7 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; c
 
 /// Serves the console until the future is dropped. The first response waits up to ten seconds for the first polls.
 ///
-/// # Errors
-///
-/// When the listener fails.
-pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) -> io::Result<()> {
-    serve_at(listener, access, ExternalUrl::default(), system).await
-}
-
-/// Like [`serve`], for a console that browsers reach through a reverse proxy. The proxy may strip the path of
-/// `external` from requests, or pass it on.
+/// A reverse proxy may strip the path of `external` from requests, or pass it on.
 ///
 /// # Errors
 ///

@@ -3,7 +3,7 @@
 //! Outside UTC a displayed time includes its offset, so that it names one instant even while the clocks go back.
 
 use codec::TimestampMillis;
-use topology::ir::TimeZone;
+use topology::internal::ir::TimeZone;
 
 const DAY_MS: i64 = 86_400_000;
 

@@ -7,10 +7,9 @@ mod security;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
-use topology::Topology;
-use topology::ir::{
+use topology::internal::ir::{
     Cluster, Connector, Environment, ExternalCluster, Granted, Payload, Registry, SchemaId, SchemaKind,
-    SecurityProtocol, Service, Side, SubjectNameStrategy, Topic, TopicId,
+    SecurityProtocol, Service, Side, SubjectNameStrategy, Topic, TopicId, Topology,
 };
 use topology::name::GroupId;
 use topology::source::FileId;
@@ -136,7 +135,7 @@ fn channel(topology: &Topology, topic: &Topic) -> Value {
         return channel;
     }
     let mut binding = json!({ "partitions": topic.partitions.value });
-    if let Some(count) = topology.known_replicas(topic) {
+    if let Some(count) = topic.replication_factor.value.count() {
         binding["replicas"] = count.get().into();
     }
     let settings = settings(topic);
@@ -199,7 +198,7 @@ fn described(topology: &Topology, topic: &Topic, mut message: Value, mut binding
     if topic.key.value != Payload::Nothing {
         binding["key"] = key(topology, topic.key.value);
     }
-    if topology.is_unframed(topic, Side::Key) {
+    if topic.is_unframed(Side::Key) {
         binding["x-key-framing"] = "none".into();
     }
     binding["bindingVersion"] = BINDING.into();

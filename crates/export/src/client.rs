@@ -14,9 +14,8 @@ mod properties;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
-use topology::Topology;
-use topology::ir::{
-    Environment, Guarantee, SecurityProtocol, Service, Side, Start, SubjectNameStrategy, Topic, TopicId,
+use topology::internal::ir::{
+    Environment, Guarantee, SecurityProtocol, Service, Side, Start, SubjectNameStrategy, Topic, TopicId, Topology,
 };
 use topology::source::Spanned;
 
@@ -54,13 +53,11 @@ pub enum Role {
     Consumer,
 }
 
-impl Role {
-    /// Whether a service needs a client of this kind.
-    pub fn is_needed_by(self, service: &Service) -> bool {
-        match self {
-            Self::Producer => service.writes().next().is_some(),
-            Self::Consumer => service.reading().is_some(),
-        }
+/// Whether a service needs a client of this kind.
+pub fn needs_client(role: Role, service: &Service) -> bool {
+    match role {
+        Role::Producer => service.writes().next().is_some(),
+        Role::Consumer => service.reading().is_some(),
     }
 }
 
@@ -73,7 +70,7 @@ pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String,
         variables.push(("INPUT_TOPICS", topic_names(topology, service.reads()).join(",")));
         variables.push(("CONSUMER_CONFIG", config(consumer(service))));
     }
-    if Role::Producer.is_needed_by(service) {
+    if needs_client(Role::Producer, service) {
         variables.push(("OUTPUT_TOPICS", topic_names(topology, service.writes()).join(",")));
         variables.push(("PRODUCER_CONFIG", config(librdkafka_producer(topology, service))));
     }
@@ -115,7 +112,7 @@ impl ClientSettings<'_> {
     }
 
     fn has(&self, role: Role) -> bool {
-        self.role.is_none_or(|wanted| wanted == role) && role.is_needed_by(self.service)
+        self.role.is_none_or(|wanted| wanted == role) && needs_client(role, self.service)
     }
 
     /// The connection properties, whose names are the same in all clients.
@@ -138,7 +135,7 @@ impl ClientSettings<'_> {
     /// The subjects that a client's serializer needs. Plain JSON has none.
     fn subjects(&self, topic: &Topic, side: Side) -> BTreeSet<String> {
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
-        let schemas = schemas.filter(|_| !self.topology.is_unframed(topic, side));
+        let schemas = schemas.filter(|_| !topic.is_unframed(side));
         schemas.filter_map(|schema| self.topology.subject_name(topic, side, schema)).collect()
     }
 
@@ -183,7 +180,7 @@ fn largest_record(topology: &Topology, service: &Service) -> Option<u32> {
 /// The prefix of the transactional ids that the service's ACLs allow.
 fn transactional_id_prefix(service: &Service) -> Option<String> {
     let reading = service.reading().filter(|reading| reading.guarantee == Guarantee::ExactlyOnce)?;
-    Role::Producer.is_needed_by(service).then(|| format!("{}-", reading.group))
+    needs_client(Role::Producer, service).then(|| format!("{}-", reading.group))
 }
 
 fn topic_names<'t>(topology: &'t Topology, topics: impl Iterator<Item = &'t Spanned<TopicId>>) -> Vec<&'t str> {

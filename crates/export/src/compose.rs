@@ -12,20 +12,20 @@ mod upgrade;
 
 use std::collections::BTreeSet;
 
-use codegen::crates::service_crates;
+use codegen::internal::crates::service_crates;
 use serde_json::{Map, Value as Json, json};
-use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use topology::internal::ir::{Cluster, Environment, Topology};
 use topology::yaml::Document;
 
 use crate::connect::Workers;
-use crate::dockerfile::BuildContext;
+use crate::deployment::Deployment;
 use crate::image::ImagePattern;
+use crate::internal::dockerfile::BuildContext;
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, Value};
 use crate::shell::quoted;
 use crate::upgrade::{Inventory, outboxes};
-use crate::{Credentials, Deployment, Error, Exported, File, Upgrade, login, name, registration, text};
+use crate::{Credentials, Error, Exported, File, Upgrade, login, name, registration, text};
 
 /// The name of the exported file.
 pub const FILE: &str = "compose.yaml";

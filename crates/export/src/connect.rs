@@ -9,8 +9,7 @@ mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::ir::{ConfigText, Connect, ConnectProvider, Connector, Environment};
+use topology::internal::ir::{ConfigText, Connect, ConnectProvider, Connector, Environment, Topology};
 use topology::template::Template;
 
 use crate::image::{ImagePattern, named};

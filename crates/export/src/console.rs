@@ -2,9 +2,8 @@
 //!
 //! An exported console is read-only and always requires a token, because it shows the content of records.
 
-use topology::Topology;
-use topology::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource, Right};
-use topology::ir::{Environment, Registry, Service};
+use topology::internal::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource, Right};
+use topology::internal::ir::{Environment, Registry, Service, Topology};
 
 use crate::Credentials;
 use crate::login::{self, Client};
@@ -56,7 +55,7 @@ pub(crate) fn variables(
 
 /// The services whose metrics the console reads, each with the HTTP port of its container.
 pub(crate) fn scraped(topology: &Topology) -> impl Iterator<Item = (&Service, u16)> {
-    let generated = topology.deployed_services().filter(|service| topology.serves_metrics(service));
+    let generated = topology.deployed_services().filter(|service| service.serves_metrics());
     generated.filter_map(|service| Some((service, service::http_port(service)?)))
 }
 

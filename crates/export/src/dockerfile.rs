@@ -5,10 +5,9 @@ pub(crate) mod connect;
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-use codegen::crates::{ServiceCrates, service_crates};
-use codegen::project::internal::OLDEST_PYTHON;
-use topology::Topology;
-use topology::ir::{Language, RuntimeSource, Service};
+use codegen::internal::crates::{ServiceCrates, service_crates};
+use codegen::internal::project::OLDEST_PYTHON;
+use topology::internal::ir::{Language, RuntimeSource, Service, Topology};
 
 pub use self::connect::connect;
 use crate::image::{ImagePattern, image, named};

@@ -1,8 +1,7 @@
 //! Renders a Grafana dashboard and Prometheus alert rules for the metrics of the console and the services.
 
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
 use crate::{File, name};
 
@@ -109,7 +108,7 @@ pub fn files(topology: &Topology) -> [File; 2] {
     let rule = |service: &Service| {
         SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
     };
-    let scraped = topology.services.iter().filter(|service| topology.serves_metrics(service));
+    let scraped = topology.services.iter().filter(|service| service.serves_metrics());
     let down = scraped.flat_map(|host| topology.with_guests(host)).map(rule);
     [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
 }

@@ -2,8 +2,7 @@
 
 use std::str::FromStr;
 
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
 use crate::name;
 

@@ -26,8 +26,7 @@ mod kustomization;
 mod upgrade;
 
 use serde_json::{Value as Json, json};
-use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use topology::internal::ir::{Cluster, Environment, Topology};
 use topology::yaml::{Document, comment};
 
 use self::connect::KafkaConnect;
@@ -36,9 +35,10 @@ pub use self::network::{Namespace, Placement};
 use self::strimzi::Kafka;
 use self::upgrade::Previous;
 use crate::connect::Workers;
+use crate::deployment::Deployment;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
-use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, login, name, service, text};
+use crate::{Console, Credentials, Error, Exported, File, Upgrade, login, name, service, text};
 
 /// The inputs shared by all resources.
 struct System<'t> {

@@ -13,6 +13,7 @@
 //! * [`client`]: the Kafka client settings of a service in any language.
 //! * [`Upgrade`]: the steps from the previous export to the new one.
 //! * `name`, [`shell`], `text`: Kubernetes names, shell quoting, and the text that cannot be exported.
+//! * `facade`: the released API.
 
 pub mod resources;
 mod service;
@@ -20,44 +21,39 @@ mod login;
 mod console;
 mod connect;
 mod image;
-pub mod dockerfile;
 mod registration;
-pub mod kubernetes;
-pub mod compose;
-pub mod systemd;
-pub mod asyncapi;
-pub mod grafana;
-pub mod client;
 mod upgrade;
 mod name;
 pub mod shell;
 mod text;
+mod deployment;
+#[cfg(not(without_facade))]
+mod facade;
 
-use topology::Topology;
-use topology::ir::Environment;
+/// For the crates of this workspace. It may change in any release.
+///
+/// The facade has public modules with the names of these, whose files are beside those of all other modules.
+#[doc(hidden)]
+#[path = ""]
+pub mod internal {
+    pub mod dockerfile;
+    pub mod kubernetes;
+    pub mod compose;
+    pub mod systemd;
+    pub mod asyncapi;
+    pub mod grafana;
+    pub mod client;
+
+    pub use crate::deployment::Deployment;
+}
+
 use topology::name::{PrincipalName, ServiceName};
 
 pub use self::console::Console;
+#[cfg(not(without_facade))]
+pub use self::facade::*;
 pub use self::image::ImagePattern;
-use self::resources::Resources;
 pub use self::upgrade::Upgrade;
-
-/// A topology as it is to be deployed in one environment.
-#[derive(Clone, Copy, Debug)]
-pub struct Deployment<'a> {
-    /// The topology.
-    pub topology: &'a Topology,
-    /// The environment to deploy to.
-    pub environment: &'a Environment,
-    /// The topics and subjects that must exist there.
-    pub resources: &'a Resources,
-    /// How images are named. Default: `TOPOLOGY-SERVICE:latest`.
-    pub image: Option<&'a ImagePattern>,
-    /// Which secrets the services get.
-    pub credentials: Credentials,
-    /// The console, if it is deployed too.
-    pub console: Option<Console<'a>>,
-}
 
 /// The files of a deployment, and the work that is left to the operator.
 #[derive(Debug)]

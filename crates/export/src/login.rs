@@ -3,17 +3,17 @@
 //! The credentials in the manifest are for `topology` commands. The operator gives each deployed client credentials of
 //! the same kind, so that each service can have its own principal.
 
-use topology::Topology;
-use topology::ir::{
+use topology::internal::ir::{
     AuthVariable, AuthVariableKind, Cluster, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service,
-    TokenSource,
+    TokenSource, Topology,
 };
 use topology::name::PrincipalName;
 use topology::template::Template;
 
 use crate::connect::Workers;
+use crate::deployment::Deployment;
 use crate::service::{self, SecretScope, Value, Variable};
-use crate::{Credentials, Deployment, console};
+use crate::{Credentials, console};
 
 /// A deployed program that connects to Kafka.
 #[derive(Clone, Debug)]

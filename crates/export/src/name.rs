@@ -3,7 +3,7 @@
 //! A valid name is unchanged. Otherwise, disallowed characters are replaced and a hash of the original is appended to
 //! avoid collisions.
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 /// The maximum length of a DNS label and of a label value.
 const LABEL: usize = 63;

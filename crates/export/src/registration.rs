@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use crate::resources::Resources;
 

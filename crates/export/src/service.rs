@@ -5,12 +5,14 @@
 
 use std::num::NonZeroU32;
 
-use topology::Topology;
-use topology::ir::{Cluster, Database, Environment, Port, Registry, Service, ServiceKind, SettingKind};
+use topology::internal::ir::{
+    Cluster, Database, Environment, Port, Registry, Service, ServiceKind, SettingKind, Topology,
+};
 use topology::template::Template;
 
+use crate::Credentials;
+use crate::internal::client;
 use crate::login::{self, LoginFile};
-use crate::{Credentials, client};
 
 /// The default HTTP port of a service in its container.
 const HTTP_PORT: u16 = 8080;
@@ -128,8 +130,7 @@ impl Credentials {
     pub(crate) fn http_token(self, topology: &Topology, service: &Service) -> Option<Variable> {
         let asks =
             topology.with_guests(service).any(|member| matches!(&member.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some()));
-        let is_needed =
-            !self.no_http_token && topology.package_language(service).is_none() && (asks || has_state(service));
+        let is_needed = !self.no_http_token && service.package_language().is_none() && (asks || has_state(service));
         is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
     }
 }
@@ -139,12 +140,12 @@ impl Credentials {
 fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let known = |name: &str| {
         let is_meant = |setting: &&_| -> bool {
-            let setting: &topology::ir::EnvironmentSetting = setting;
+            let setting: &topology::internal::ir::EnvironmentSetting = setting;
             setting.service == service.name.as_str() && setting.setting == name
         };
         environment.settings.iter().find(is_meant)
     };
-    let variable = |setting: &topology::ir::Setting| {
+    let variable = |setting: &topology::internal::ir::Setting| {
         let name = setting.name.as_str();
         let variable = format!("SETTING_{}", name.to_uppercase());
         // A value without variable references can be exported literally.
@@ -209,7 +210,7 @@ pub(crate) fn ready_path(service: &Service) -> Option<&str> {
 }
 
 pub(crate) fn has_state(service: &Service) -> bool {
-    service.processor().is_some_and(topology::ir::Processor::has_state)
+    service.processor().is_some_and(topology::internal::ir::Processor::has_state)
 }
 
 /// Whether a service has state stores or global tables in `TOPOLOGY_STATE_DIR`.

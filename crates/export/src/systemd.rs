@@ -8,16 +8,16 @@ mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use codegen::crates::service_crates;
-use codegen::languages::layout;
-use topology::Topology;
-use topology::ir::{Command, ConnectProvider, Environment, Language, Port, Service};
+use codegen::internal::crates::service_crates;
+use codegen::internal::languages::layout;
+use topology::internal::ir::{Command, ConnectProvider, Environment, Language, Port, Service, Topology};
 
 use crate::connect::{self, Workers};
+use crate::deployment::Deployment;
 use crate::login::{self, Client};
 use crate::service::{self, SecretScope, Variable};
 use crate::upgrade::{Inventory, outboxes};
-use crate::{Console, Credentials, Deployment, Error, Exported, File, Upgrade, console, text};
+use crate::{Console, Credentials, Error, Exported, File, Upgrade, console, text};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
 const FIRST_PORT: u16 = 18_080;
@@ -71,7 +71,7 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
             let declared = declared_ports(service, number).find(|(name, _)| *name == Port::HTTP);
             let port = declared.map(|(_, port)| port).or_else(|| free.next()).unwrap_or(u16::MAX);
             files.push(system.instance(service, &start, (number, port)));
-            scraped.extend(topology.serves_metrics(service).then(|| (service, "127.0.0.1".to_owned(), port)));
+            scraped.extend(service.serves_metrics().then(|| (service, "127.0.0.1".to_owned(), port)));
         }
     }
     files.extend(console.map(|console| system.console(console, console::addresses(scraped))));
@@ -161,7 +161,7 @@ impl System<'_> {
                  #   python3 -m venv {home}/.venv\n\
                  #   {home}/.venv/bin/python {} --standalone {source}\n\
                  ExecStart={home}/.venv/bin/python -u {home}/{}",
-                codegen::project::internal::PYTHON_INSTALLER,
+                codegen::internal::project::PYTHON_INSTALLER,
                 layout::PYTHON_MAIN,
             ),
             Language::Java => format!(

@@ -1,13 +1,14 @@
 //! Rejects manifest text that no deployment format can represent. Each format escapes all other text.
 
-use topology::ir::Cluster;
+use topology::internal::ir::Cluster;
 use topology::template::Template;
 use topology::yaml::is_printable;
 
+use crate::Error;
 use crate::connect::Workers;
+use crate::deployment::Deployment;
 use crate::login::{self, LoginFile};
 use crate::service::{self, Value, Variable};
-use crate::{Deployment, Error};
 
 /// Fails if a variable, an argument or a topic config contains a character that cannot be passed on unchanged.
 pub(crate) fn check(deployment: Deployment<'_>) -> Result<(), Error> {

@@ -11,8 +11,7 @@ mod inventory;
 pub(crate) mod outboxes;
 mod topics;
 
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
 pub(crate) use self::inventory::Inventory;
 pub(crate) use self::topics::TopicChanges;

@@ -1,6 +1,6 @@
 //! The language server for manifests: `topology lsp`.
 //!
-//! The results come from [`topology::editor`]. This crate has the protocol and the state of the editor:
+//! The results come from [`topology::internal::editor`]. This crate has the protocol and the state of the editor:
 //! * `protocol`: the parameters of the messages; [`uri`] and `lines`: file names and positions.
 //! * `workspace`: the open documents, and the projects that they belong to.
 //! * `diagnostics`: findings in the protocol's form.
@@ -25,8 +25,8 @@ use std::sync::mpsc;
 use std::thread;
 
 use lsp_server::Message;
-use topology::ir::Date;
-use topology::load::DirectoryEntry;
+use topology::internal::ir::Date;
+use topology::internal::load::DirectoryEntry;
 
 use server::Server;
 

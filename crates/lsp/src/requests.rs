@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lsp_server::ErrorCode;
 use serde_json::{Value, json};
 use topology::diagnostic::Fix;
-use topology::editor::{CompletionKind, RenameError};
+use topology::internal::editor::{CompletionKind, RenameError};
 use topology::source::{FileId, Location};
 
 use crate::protocol::Query;

@@ -10,8 +10,8 @@ use std::rc::Rc;
 
 use serde_json::{Value, json};
 use topology::Diagnostic;
-use topology::editor::Project;
-use topology::load::{DirectoryEntry, ProjectFiles};
+use topology::internal::editor::Project;
+use topology::internal::load::{DirectoryEntry, ProjectFiles};
 use topology::source::{FileId, Location};
 
 use crate::lines::{Encoding, Lines};
@@ -111,7 +111,7 @@ impl Workspace {
     fn analyse(&self, manifest: &Path) -> Option<Analysis> {
         let root = manifest.parent()?;
         let project = Project::load(manifest.file_name()?.to_str()?, &self.files(root)).ok()?;
-        let findings = topology::check_on(&project.loaded, (self.host.today)());
+        let findings = topology::internal::check_on(&project.loaded, (self.host.today)());
         Some(Analysis { root: root.to_owned(), project, findings })
     }
 }

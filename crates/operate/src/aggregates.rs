@@ -7,12 +7,12 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 pub use codec::admin::{AggregateDiff, TimelineEvent};
 use codec::admin::{HistoryOutput, HistoryRequest, Reply, TimelineRequest, VersionedState};
 use serde::Serialize;
-use topology::ir::{Service, Side};
+use topology::internal::ir::{Service, Side};
 
-use crate::context::{ClusterContext, Encoders};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Encoders};
+use crate::operations::program::{Progress, ServiceProgram};
 use crate::pause::{ChangeOptions, require_no_supervised_members, while_inactive};
-use crate::program::{Progress, ServiceProgram};
 use crate::text::harmless;
 use crate::{FORMAT_VERSION, interrupt};
 
@@ -89,7 +89,7 @@ impl<'a> HistoryQuery<'a> {
         until: Option<Moment>,
         limit: usize,
     ) -> Result<Self, Failure> {
-        let topics = context.topology().zip(service.writes().next());
+        let topics = context.manifest().zip(service.writes().next());
         let events = topics.map(|(topology, events)| topology[events.value].name.as_str());
         let encoders = Encoders::find(context, events.unwrap_or_default(), Side::Key)?;
         let key =
@@ -152,7 +152,7 @@ pub fn rebuild<'p>(
     progress: impl FnMut(Option<Progress>) + Send,
 ) -> Result<ReplayTotals, Failure> {
     // Checked first, because the service would wait for a missing changelog instead of failing.
-    for topic in context.topology().into_iter().flat_map(|topology| topology.flow_topics(service)) {
+    for topic in context.manifest().into_iter().flat_map(|topology| topology.flow_topics(service)) {
         context.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
     }
     let group = || context.group(service.name.as_str());

@@ -14,12 +14,11 @@ use provision::Connection;
 use provision::connect::{ConnectClient, ConnectorStatus};
 use schema::suggest::nearest;
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::{Connector, ConnectorKind};
+use topology::internal::ir::{Connector, ConnectorKind, Topology};
 
 use crate::FORMAT_VERSION;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 
 pub use monitoring::connectors::{ConnectorHealth, ConnectorOperation, ConnectorSummary};
 pub use provision::connect::{ConnectorOffset, ConnectorState};
@@ -64,7 +63,10 @@ pub fn list(context: &ClusterContext, name: Option<&str>) -> Result<ConnectorLis
 pub fn offsets(context: &ClusterContext, name: &str) -> Result<ConnectorOffsets, Failure> {
     let connector = find(context, name)?.name.to_string();
     let client = client(&context.connection)?;
-    if client.statuses_for(manifest(context)?)?.get(&connector).is_some_and(Option::is_none) {
+    if provision::internal::connector_statuses(&client, manifest(context)?)?
+        .get(&connector)
+        .is_some_and(Option::is_none)
+    {
         return Err(Failure::findings(format!("cannot show the offsets of `{connector}`: {NAME_TAKEN}")));
     }
     let offsets = sorted_offsets(&client, &connector)?;
@@ -83,7 +85,7 @@ pub fn client(connection: &Connection) -> Result<ConnectClient, Failure> {
 
 /// The status of every connector, from one request.
 pub fn summaries(client: &ConnectClient, topology: &Topology) -> Result<Vec<ConnectorSummary>, Failure> {
-    let (mut statuses, mut summaries) = (client.statuses_for(topology)?, Vec::new());
+    let (mut statuses, mut summaries) = (provision::internal::connector_statuses(client, topology)?, Vec::new());
     for declared in topology.existing_connectors() {
         let listed = statuses.remove(declared.name.as_str());
         let is_taken = matches!(listed, Some(None));
@@ -120,7 +122,7 @@ fn sorted_offsets(client: &ConnectClient, name: &str) -> Result<Vec<ConnectorOff
 
 /// The manifest, if it has connectors in the selected environment.
 fn manifest(context: &ClusterContext) -> Result<&Topology, Failure> {
-    let topology = context.topology().ok_or_else(|| {
+    let topology = context.manifest().ok_or_else(|| {
         Failure::usage("cannot find connectors without a manifest")
             .help("run the command in the project directory, or pass `--manifest`")
     })?;

@@ -19,8 +19,8 @@ use provision::Connection;
 use records::partitions::PartitionId;
 use records::{Cluster, Partitions, Payload};
 use schema::suggest::nearest;
-use topology::Topology;
-use topology::ir;
+use topology::internal::ir::Topology;
+use topology::internal::{SharedTopology, ir, unshare};
 
 use crate::failure::Failure;
 use crate::interrupt;
@@ -36,7 +36,7 @@ pub(crate) use self::schemas::document;
 #[derive(Debug)]
 pub struct ClusterContext {
     /// The manifest, if there is one.
-    pub topology: Option<Arc<Topology>>,
+    pub topology: Option<Arc<SharedTopology>>,
     /// The name of the selected environment, if there is one.
     pub environment: Option<String>,
     /// The project's local state directory, if there is a project.
@@ -49,6 +49,11 @@ pub struct ClusterContext {
     pub cluster: Cluster,
     /// The client for topic metadata and offsets.
     pub client: Partitions,
+}
+
+/// The manifest of a context, if it has one.
+pub fn manifest_of(context: &ClusterContext) -> Option<&Topology> {
+    context.manifest()
 }
 
 impl ClusterContext {
@@ -70,36 +75,35 @@ impl ClusterContext {
         Ok(Self { topology: None, environment: None, folder: None, connection, cluster_id, cluster, client })
     }
 
-    /// Borrows the manifest, if there is one.
-    pub fn topology(&self) -> Option<&Topology> {
-        self.topology.as_deref()
+    pub(crate) fn manifest(&self) -> Option<&Topology> {
+        self.topology.as_deref().map(|topology| &**unshare(topology))
     }
 
     /// Resolves a topic name from the command line, by adding the environment's prefix if the topic has one.
     pub fn topic_named(&self, name: &str) -> String {
-        self.topology().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
+        self.manifest().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
     }
 
     /// Fails if a topic on the cluster belongs to another environment.
     pub fn require_own_topic(&self, name: &str) -> Result<(), Failure> {
-        let own = self.topology().and_then(|topology| topology.own_topic_for(name));
+        let own = self.manifest().and_then(|topology| topology.own_topic_for(name));
         own.map_or(Ok(()), |own| Err(other_environment("topic", name, &own)))
     }
 
     /// Fails if a consumer group belongs to another environment.
     pub fn require_own_group(&self, id: &str) -> Result<(), Failure> {
-        let own = self.topology().and_then(|topology| topology.own_group_for(id));
+        let own = self.manifest().and_then(|topology| topology.own_group_for(id));
         own.map_or(Ok(()), |own| Err(other_environment("group", id, &own)))
     }
 
     /// The declaration of a topic in the manifest.
-    pub fn declared(&self, topic: &str) -> Option<&ir::Topic> {
-        self.topology()?.topics.iter().find(|declared| declared.name.as_str() == topic)
+    pub(crate) fn declared_topic(&self, topic: &str) -> Option<&ir::Topic> {
+        self.manifest()?.topics.iter().find(|declared| declared.name.as_str() == topic)
     }
 
     /// The aggregate that writes its events to a topic.
     pub(crate) fn aggregate_of(&self, topic: &str) -> Option<&str> {
-        let topology = self.topology()?;
+        let topology = self.manifest()?;
         let found = topology
             .services
             .iter()
@@ -132,7 +136,7 @@ impl ClusterContext {
         let topics = self.client.topics().unwrap_or_default();
         Err(match nearest(topic, &topics) {
             Some(near) => failure.help(format!("did you mean `{near}`?")),
-            None if self.declared(topic).is_some_and(|declared| declared.exists) => {
+            None if self.declared_topic(topic).is_some_and(|declared| declared.exists) => {
                 failure.help("the manifest declares it; run `topology apply` to create it")
             }
             None => failure.help("check the name; `topology plan` lists the topics that are missing"),

@@ -14,8 +14,7 @@ use provision::doctor::Check;
 use provision::internal::{Catalogs, database_notice, read_catalogs};
 use provision::plan::{Change, Problem, Step};
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::Connector;
+use topology::internal::ir::{Connector, Topology};
 
 use crate::text::harmless;
 

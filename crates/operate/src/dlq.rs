@@ -15,12 +15,11 @@ use records::read::Range;
 use records::{Partitions, Place, Record, timestamp};
 use serde::Serialize;
 use serde_json::{Map, Value};
-use topology::ir::{Connector, Service};
+use topology::internal::ir::{Connector, Service};
 
-use crate::context::{ClusterContext, Decoded, Owner};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::operations::context::{ClusterContext, Decoded, Owner};
+use crate::{interrupt, log};
 
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
@@ -83,11 +82,11 @@ impl<'c> DeadLetterQueue<'c> {
     /// Opens the queue of a service, a sink connector or a consumer group.
     pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
         let owner = context.owner(name)?;
-        if let Some((topology, sink)) = context.topology().zip(context.sink_of(&owner)) {
+        if let Some((topology, sink)) = context.manifest().zip(context.sink_of(&owner)) {
             return Self::find(context, owner)?.ok_or_else(|| sink::no_queue(topology, sink));
         }
         let topic = owner.dead_letter_topic();
-        let is_generated = context.service_of(&owner).is_none_or(|service| context.has_generated_code(service));
+        let is_generated = context.service_of(&owner).is_none_or(Service::has_generated_code);
         Self::find(context, owner)?.ok_or_else(|| {
             if !is_generated {
                 return Failure::usage(format!(
@@ -105,7 +104,7 @@ impl<'c> DeadLetterQueue<'c> {
         let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
         let owners = context.owners();
         let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
-        let can_enable = services.is_empty() || services.into_iter().any(|service| context.has_generated_code(service));
+        let can_enable = services.is_empty() || services.into_iter().any(Service::has_generated_code);
         let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
         queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
     }
@@ -124,7 +123,7 @@ impl<'c> DeadLetterQueue<'c> {
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
         let sink = context.sink_of(&owner);
-        let topic = match context.topology().zip(sink.map(|sink| &sink.dead_letters)) {
+        let topic = match context.manifest().zip(sink.map(|sink| &sink.dead_letters)) {
             None => owner.dead_letter_topic(),
             Some((topology, Some(topic))) => topology[topic.value].name.to_string(),
             Some((_, None)) => return Ok(None),
@@ -165,7 +164,7 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
-        if self.context.topology().zip(self.sink).is_some_and(|(topology, sink)| sink::is_shared(topology, sink)) {
+        if self.context.manifest().zip(self.sink).is_some_and(|(topology, sink)| sink::is_shared(topology, sink)) {
             return Err(Failure::usage(format!(
                 "cannot purge `{}`: the topic may have the records of others",
                 self.topic

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use topology::load::{DirectoryEntry, ProjectFiles};
+use topology::internal::load::{DirectoryEntry, ProjectFiles};
 use worktree::{Entry, Files, Refusal};
 
 use crate::failure::Failure;

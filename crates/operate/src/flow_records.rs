@@ -8,13 +8,11 @@ use records::partitions::PartitionId;
 use records::read::Range;
 use records::write::NewRecord;
 use records::{Cluster, Partitions, Writer};
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::operations::context::ClusterContext;
+use crate::{interrupt, log};
 
 /// The time limit of one search.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);

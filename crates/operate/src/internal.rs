@@ -34,15 +34,18 @@ pub mod throughput;
 
 pub use monitoring::content;
 
+pub use crate::operations::{aggregates, connectors, context, monitor, plan, processes, processor};
+pub use crate::operations::{program, rebuild, replicas, settings, testing};
+
 pub mod backfill {
-    pub use crate::plan::migration::stages_from_now;
-    pub use crate::rebuild::backfill::{Backfill, missing_history};
+    pub use crate::operations::plan::migration::stages_from_now;
+    pub use crate::operations::rebuild::backfill::{Backfill, missing_history};
 }
 
 pub mod remedy {
-    pub use crate::processor::reset::reset_effects;
-    pub use crate::processor::reset_effects::ResetEffects;
-    pub use crate::rebuild::confirmation::{Confirmation, require_confirmation};
+    pub use crate::operations::processor::reset::reset_effects;
+    pub use crate::operations::processor::reset_effects::ResetEffects;
+    pub use crate::operations::rebuild::confirmation::{Confirmation, require_confirmation};
 }
 
 pub mod databases {
@@ -50,7 +53,7 @@ pub mod databases {
 }
 
 pub mod snapshot {
-    pub use crate::connectors::snapshot::{SnapshotReport, not_in_sync, snapshot};
+    pub use crate::operations::connectors::snapshot::{SnapshotReport, not_in_sync, snapshot};
 }
 
 pub mod git {
@@ -64,21 +67,8 @@ pub mod offsets {
 
 pub mod migrate {
     pub use crate::migrate::{MigrationReport, PathMigration, ProcessorMigration, StoreReport};
-    pub use crate::plan::migration::{
+    pub use crate::operations::plan::migration::{
         candidates, changes_paths, is_on_new_path, needs_conversion, needs_savepoint, require_no_conflict,
         require_no_rebuild,
-    };
-}
-
-pub mod plan {
-    pub use crate::plan::abandoned::for_migration;
-    pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
-    pub use crate::plan::encoding::undo::add_key_risks_of_undo;
-    pub use crate::plan::inputs::PlanInputs;
-    pub use crate::plan::partial::{can_precede_remedy, require_matches, select, selectors_of};
-    pub use crate::plan::pipeline::{require_strict, track_revision};
-    pub use crate::plan::saved::remaining_steps;
-    pub use crate::plan::state::{
-        RefusalMarks, refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state,
     };
 }

@@ -20,42 +20,51 @@
 //! * [`text`]: making untrusted text safe to print; `git`: reading files at a revision;
 //!   `flow_records`: reading the flows that changelogs have recorded.
 //! * `files`: access to the files of a project; `databases`: the checks and the schemas of captured tables.
-//! * `internal`: what only the command line needs; `aliases`: the earlier names of public items.
+//! * `facade`: the released API; `internal`: what only the command line needs; `aliases`: the earlier names of public items.
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
 
 pub mod failure;
 pub mod event;
 pub mod interrupt;
-pub mod context;
 mod log;
-pub mod local;
 pub mod instance;
-pub mod program;
-pub mod settings;
-pub mod plan;
 pub mod pause;
 mod savepoint;
 pub mod topic;
-pub mod processor;
 pub mod offsets;
 pub mod dlq;
-pub mod connectors;
 pub mod replay;
-pub mod rebuild;
 mod migrate;
-pub mod aggregates;
-pub mod replicas;
-pub mod testing;
-pub mod monitor;
 pub mod schema_diff;
 pub mod text;
 mod flow_records;
 mod git;
 mod files;
 mod databases;
+/// The facade has public modules with the names of these, whose files are beside those of all other modules.
+#[path = ""]
+mod operations {
+    pub mod context;
+    pub mod processes;
+    pub mod program;
+    pub mod settings;
+    pub mod plan;
+    pub mod processor;
+    pub mod connectors;
+    pub mod rebuild;
+    pub mod aggregates;
+    pub mod replicas;
+    pub mod testing;
+    pub mod monitor;
+}
 #[doc(hidden)]
 pub mod internal;
+#[cfg(not(without_facade))]
+mod facade;
 mod aliases;
+
+#[cfg(not(without_facade))]
+pub use facade::*;
 
 /// The `format_version` of every JSON report.
 const FORMAT_VERSION: u32 = 1;

@@ -21,9 +21,9 @@ use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Cluster, Partitions, Reader, Record};
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::operations::context::ClusterContext;
 
 /// Reads a range of each partition.
 pub(crate) fn read(cluster: &Cluster, ranges: BTreeMap<PartitionId, Range>) -> Result<Reader, records::Error> {
@@ -35,7 +35,7 @@ pub(crate) fn bounds(
     partitions: &[PartitionId],
     connection: &Connection,
 ) -> Result<BTreeMap<PartitionId, Bounds>, records::Error> {
-    let cluster = crate::context::cluster(connection);
+    let cluster = crate::operations::context::cluster(connection);
     tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(partitions))
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn read_within(
         (partition, Range { from: offsets.start, to: Some(offsets.end) })
     };
     let ranges = bounds(partitions, connection)?.into_iter().map(range).collect();
-    read(&crate::context::cluster(connection), ranges)
+    read(&crate::operations::context::cluster(connection), ranges)
 }
 
 impl ClusterContext {

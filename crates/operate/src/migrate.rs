@@ -28,18 +28,19 @@ use provision::Plan;
 use provision::plan::Notice;
 use records::Record;
 use serde::Serialize;
-use topology::compatibility::internal::StoreChange;
-use topology::ir::Service;
+use topology::internal::compatibility::StoreChange;
+use topology::internal::ir::Service;
 
 pub use self::paths::PathMigration;
 use self::process::MigratorProcess;
-use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::log::backlog;
+use crate::operations::context::ClusterContext;
+use crate::operations::processes;
+use crate::operations::program::ServiceProgram;
 use crate::pause::{self, ChangeOptions};
-use crate::program::ServiceProgram;
-use crate::{FORMAT_VERSION, interrupt, local, savepoint};
+use crate::{FORMAT_VERSION, interrupt, savepoint};
 
 /// The report of `topology migrate`.
 #[derive(Debug, Serialize)]
@@ -273,7 +274,7 @@ impl<'a> ProcessorMigration<'a> {
 
     fn control(&self, action: Action, instances: &[String], observer: &dyn Observer) -> Result<(), Failure> {
         let Some(folder) = self.context.folder.as_ref().filter(|_| !instances.is_empty()) else { return Ok(()) };
-        local::control(folder, action, instances, observer).map(drop)
+        processes::control(folder, action, instances, observer).map(drop)
     }
 
     fn start<'o>(

@@ -24,8 +24,8 @@ use records::partitions::PartitionId;
 use records::read::Range;
 use records::{Place, Point, Record};
 
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 use crate::pause::ChangeOptions;
 
 pub use self::backup::OffsetBackup;

@@ -12,11 +12,12 @@ use launch::state::{Phase, ProcessRecord, State};
 use launch::supervisor::Action;
 use provision::GroupMember;
 
-use crate::connectors::OwnedConnector;
-use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
-use crate::{interrupt, local};
+use crate::interrupt;
+use crate::operations::connectors::OwnedConnector;
+use crate::operations::context::{ClusterContext, Group};
+use crate::operations::processes;
 
 /// How long the group coordinator may take to notice that the members have left.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(50);
@@ -89,7 +90,7 @@ fn while_stopped<T: Send>(
     let names: Vec<String> = supervised.into_iter().map(|process| process.name).collect();
     // An interrupt must not leave the service stopped.
     let (result, _) = interrupt::orderly(observer, |_| {
-        local::control(folder, Action::Stop, &names, observer)?;
+        processes::control(folder, Action::Stop, &names, observer)?;
         let result = wait_until_empty(context, group).and_then(|()| work());
         if !may_start(result.as_ref().ok()) {
             observer.notify(Event::Warning(&format!(
@@ -99,7 +100,7 @@ fn while_stopped<T: Send>(
             )));
             return result;
         }
-        let started = local::control(folder, Action::Start, &names, observer);
+        let started = processes::control(folder, Action::Start, &names, observer);
         result.and_then(|value| started.map(|_| value))
     })?;
     result
@@ -152,11 +153,11 @@ pub fn describe_members(members: &[GroupMember]) -> String {
 
 /// The processes of the service under this project's `up`, except those that the user has stopped.
 pub(crate) fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessRecord>, Failure> {
-    let state = context.folder.as_ref().map(local::state).transpose()?.flatten();
+    let state = context.folder.as_ref().map(processes::state).transpose()?.flatten();
     let state = state.filter(|state| has_same_groups(context, state));
     let processes = state.into_iter().flat_map(|state| state.processes.into_values());
     let owner = group.owner.service.as_deref();
-    let host = context.topology().and_then(|topology| topology.host_by_name(owner?)).map(|host| host.name.as_str());
+    let host = context.manifest().and_then(|topology| topology.host_by_name(owner?)).map(|host| host.name.as_str());
     let is_instance =
         |process: &ProcessRecord| process.service.is_some() && process.service.as_deref() == host.or(owner);
     Ok(processes.filter(|process| is_instance(process) && process.phase != Phase::Stopped).collect())
@@ -164,7 +165,7 @@ pub(crate) fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<
 
 /// Whether `up` runs the selected environment, or another environment with the same cluster and prefix.
 fn has_same_groups(context: &ClusterContext, state: &State) -> bool {
-    let (Some(selected), Some(topology)) = (&context.environment, context.topology()) else { return true };
+    let (Some(selected), Some(topology)) = (&context.environment, context.manifest()) else { return true };
     let mut servers = state.endpoints.get("bootstrap_servers").into_iter().flat_map(|list| list.split(','));
     let is_same_cluster = servers.any(|server| context.connection.bootstrap_servers.iter().any(|own| own == server));
     let running = topology.environment(Some(state.environment.as_str()));
@@ -185,7 +186,7 @@ fn external(group: &Group, supervised: &[ProcessRecord]) -> Vec<GroupMember> {
 /// The client id of an instance: the service name and the instance number, starting at 0.
 fn client_id(group: &Group, process: &ProcessRecord) -> Option<String> {
     let service = process.service.as_ref()?;
-    Some(format!("{}-{}", group.name(), local::number_of(&process.name, service)? - 1))
+    Some(format!("{}-{}", group.name(), processes::number_of(&process.name, service)? - 1))
 }
 
 pub(crate) fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failure> {

@@ -1,19 +1,7 @@
 //! Plans the changes to a cluster, with the same safety checks as `topology plan`.
 //!
-//! [`provision::plan()`] compares only metadata. [`PlanRequest::plan`] also reads records and committed offsets, to
+//! [`provision::internal::plan()`] compares only metadata. [`PlanRequest::plan`] also reads records and committed offsets, to
 //! find changes that would lose records or state, and [`PlanRequest::require_deployable`] fails if there are any.
-//!
-//! ```no_run
-//! # use topology_operate::{failure::Failure, plan::PlanRequest};
-//! # use topology::{Topology, ir::Environment, source::Sources};
-//! # async fn check(topology: &Topology, environment: &Environment, sources: &Sources, root: &std::path::Path,
-//! #     connection: provision::Connection) -> Result<(), Failure> {
-//! let request = PlanRequest::new(topology, environment, sources, root);
-//! let report = request.plan(&connection).await?;
-//! println!("{}", report.plan.to_text(false));
-//! request.require_deployable(&report.plan)
-//! # }
-//! ```
 //!
 //! `compare` runs the checks in order:
 //! * `internal_partitions`: the partition count of a new internal topic that must match existing ones.
@@ -60,19 +48,28 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use provision::claims::Deletion;
-use provision::internal::{Selection, Selector};
-use provision::{Connection, Desired, Observed, Plan};
-use topology::Topology;
-use topology::ir::Environment;
+use provision::internal::{Desired, Observed, Selection, Selector};
+use provision::{Connection, Plan};
+use topology::internal::ir::{Environment, Topology};
 use topology::source::Sources;
 
+pub use self::abandoned::for_migration;
+pub use self::compare::{blocked, compare, declared, goal, schema_findings};
+pub use self::encoding::undo::add_key_risks_of_undo;
+pub use self::inputs::PlanInputs;
+pub use self::partial::{can_precede_remedy, require_matches, select, selectors_of};
+pub use self::pipeline::{require_strict, track_revision};
+pub use self::saved::remaining_steps;
+pub use self::state::{
+    RefusalMarks, refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state,
+};
 use crate::failure::Failure;
 
 /// The manifest and the environment to plan for.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct PlanRequest<'a> {
-    /// The manifest, with the environment [selected](Topology::select). [`topology::check()`] must find no error in it.
+    /// The manifest, with the environment [selected](Topology::select). [`topology::internal::check()`] must find no error in it.
     pub topology: &'a Topology,
     /// The selected environment.
     pub environment: &'a Environment,

@@ -10,12 +10,11 @@ mod repartition;
 mod placement;
 
 use serde::{Serialize, Serializer};
-use topology::Topology;
-use topology::ir::{FlowRole, Service};
+use topology::internal::ir::{FlowRole, Service, Topology};
 
 use crate::FORMAT_VERSION;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 
 pub use self::repartition::{Repartition, RepartitionReport};
 pub use self::reset::{ProcessorReset, ResetReport};

@@ -14,13 +14,12 @@ use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use provision::Connection;
 use serde_json::json;
-use topology::Topology;
-use topology::ir::{Environment, Service};
+use topology::internal::ir::{Environment, Service, Topology};
 
 use self::error_output::ErrorOutput;
 use crate::failure::Failure;
-use crate::local::{known_settings, prefix_variables};
-use crate::settings::require_flow_settings;
+use crate::operations::processes::{known_settings, prefix_variables};
+use crate::operations::settings::require_flow_settings;
 
 /// The built executable of a service.
 #[derive(Clone, Copy, Debug)]

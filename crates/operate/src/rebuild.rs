@@ -18,16 +18,15 @@ use codec::admin::{ReplayMessage, ReplayOutput, ReplayRequest, Reply, TopicDiff}
 use launch::folder::Project as StateFolder;
 use serde::Serialize;
 use tokio::sync::mpsc::unbounded_channel;
-use topology::Topology;
-use topology::compatibility::internal::BackfillScope;
-use topology::ir::{Service, Stage};
+use topology::internal::compatibility::BackfillScope;
+use topology::internal::ir::{Service, Stage, Topology};
 
 use self::confirmation::Confirmation;
 use self::handshake::Handshake;
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
+use crate::operations::program::{Progress, ServiceProgram};
 use crate::pause::{self, ChangeOptions};
-use crate::program::{Progress, ServiceProgram};
 use crate::savepoint::{self, Savepoint};
 use crate::{FORMAT_VERSION, interrupt};
 
@@ -245,7 +244,7 @@ fn writer<'t>(topology: &Topology, service: &'t Service, topic: &str) -> Option<
 }
 
 fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
-    crate::context::require_in_environment(topology, name)?;
+    crate::operations::context::require_in_environment(topology, name)?;
     let Some(service) = topology.services.iter().find(|service| service.name.as_str() == name) else {
         return Err(Failure::usage(format!("the manifest has no service `{name}`"))
             .help("to rewind any consumer group, pass `--from`, such as `--from 1h`"));
@@ -254,7 +253,7 @@ fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Serv
         return Err(Failure::usage(format!("`{name}` is an aggregate: replaying would execute every command again"))
             .help(format!("`topology aggregates verify {name}` compares its state with its events")));
     }
-    if !service.processor().is_some_and(topology::ir::Processor::has_state) {
+    if !service.processor().is_some_and(topology::internal::ir::Processor::has_state) {
         return Err(Failure::usage(format!("`{name}` is stateless, so it has no state to rebuild"))
             .help("to reprocess records, pass `--from`, such as `--from 1h`"));
     }
@@ -307,7 +306,8 @@ processors:
       more:   { from: count, sink: totals }
 ";
         let read = |_: &str| Err(std::io::Error::other("there are no other files"));
-        let topology = topology::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+        let topology =
+            topology::internal::load::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
         let report = stateful_processor(&topology, "report").expect("it is stateful");
         let found = warnings(&topology, report, &BTreeSet::from(["sales", "counts"]));
         assert_eq!(

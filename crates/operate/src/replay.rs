@@ -10,14 +10,13 @@ use records::dlq_headers::retry_record;
 use records::read::Range;
 use records::{Point, Writer};
 use serde::Serialize;
-use topology::ir::Service;
+use topology::internal::ir::Service;
 
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
-use crate::log;
 use crate::offsets::{self, OffsetChange, Selection};
+use crate::operations::context::{ClusterContext, Group};
 use crate::pause::ChangeOptions;
-use crate::{FORMAT_VERSION, interrupt};
+use crate::{FORMAT_VERSION, interrupt, log};
 
 /// The report of replaying a bounded range.
 #[derive(Debug, Serialize)]

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use provision::{Connection, Observed, Outcome, Parallelism, Plan, Report, observe, plan};
+use provision::internal::Observed;
+use provision::{Connection, Outcome, Parallelism, Plan, Report};
 use serde::Serialize;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
-use crate::FORMAT_VERSION;
 use crate::failure::Failure;
-use crate::interrupt;
+use crate::{FORMAT_VERSION, interrupt};
 
 /// The maximum number of requests that [`apply`] has in flight. It equals the default of `--parallelism`.
 const PARALLELISM: usize = 8;
@@ -32,33 +32,7 @@ pub enum ReplicaOperation {
 impl ReplicaOperation {
     /// Plans the operation for the given topics, or for all topics if `topics` is empty.
     pub fn plan(&self, connection: &Connection, topics: &BTreeSet<String>) -> Result<Plan, Failure> {
-        self.plan_for(None, connection, topics)
-    }
-
-    /// Like [`ReplicaOperation::plan`], but skips the manifest's external topics unless `topics` names them.
-    pub fn plan_for(
-        &self,
-        topology: Option<&Topology>,
-        connection: &Connection,
-        topics: &BTreeSet<String>,
-    ) -> Result<Plan, Failure> {
-        let managed = |mut observed: Observed| {
-            let declared = topology.into_iter().flat_map(|topology| topology.topics().map(|(_, topic)| topic));
-            for topic in declared.filter(|topic| topics.is_empty() && topic.external.is_some()) {
-                observed.placement.topics.remove(topic.name.as_str());
-            }
-            observed
-        };
-        interrupt::block_on(async {
-            Ok(match self {
-                Self::Elect => plan::elect(&managed(observe::replicas(connection).await?), topics),
-                Self::Reassign { brokers, throttle } => {
-                    let observed = managed(observe::placement(connection, topics).await?);
-                    plan::reassign(&observed, topics, brokers).throttled(*throttle)
-                }
-                Self::Cancel => plan::cancel(&managed(observe::replicas(connection).await?), topics),
-            })
-        })
+        plan_for(self, None, connection, topics)
     }
 
     /// The explanation of an empty plan.
@@ -69,6 +43,36 @@ impl ReplicaOperation {
             Self::Cancel => "no reassignment is in progress",
         }
     }
+}
+
+/// Like [`ReplicaOperation::plan`], but skips the manifest's external topics unless `topics` names them.
+pub fn plan_for(
+    operation: &ReplicaOperation,
+    topology: Option<&Topology>,
+    connection: &Connection,
+    topics: &BTreeSet<String>,
+) -> Result<Plan, Failure> {
+    let managed = |mut observed: Observed| {
+        let declared = topology.into_iter().flat_map(|topology| topology.topics().map(|(_, topic)| topic));
+        for topic in declared.filter(|topic| topics.is_empty() && topic.external.is_some()) {
+            observed.placement.topics.remove(topic.name.as_str());
+        }
+        observed
+    };
+    interrupt::block_on(async {
+        Ok(match operation {
+            ReplicaOperation::Elect => {
+                provision::internal::elect(&managed(provision::internal::replicas(connection).await?), topics)
+            }
+            ReplicaOperation::Reassign { brokers, throttle } => {
+                let observed = managed(provision::internal::placement(connection, topics).await?);
+                provision::internal::reassign(&observed, topics, brokers).throttled(*throttle)
+            }
+            ReplicaOperation::Cancel => {
+                provision::internal::cancel(&managed(provision::internal::replicas(connection).await?), topics)
+            }
+        })
+    })
 }
 
 /// The report of `topology topic reassignments`.
@@ -94,7 +98,7 @@ pub struct Reassignment {
 
 /// Lists the reassignments in progress in the given topics, or in all topics if `topics` is empty.
 pub fn reassignments(connection: &Connection, topics: &[String]) -> Result<ReassignmentListing, Failure> {
-    let observed = interrupt::block_on(async { Ok(observe::replicas(connection).await?) })?;
+    let observed = interrupt::block_on(async { Ok(provision::internal::replicas(connection).await?) })?;
     let mut reassignments = Vec::new();
     for (topic, partitions) in observed.placement.topics.iter().filter(|it| topics.is_empty() || topics.contains(it.0))
     {

@@ -10,15 +10,14 @@ use std::sync::atomic::Ordering;
 
 use codec::internal::savepoint::{self, Lease, SavepointError};
 use codec::state_identity::StateIdentity;
-use topology::Topology;
-use topology::ir::{Environment, Service};
+use topology::internal::ir::{Environment, Service, Topology};
 
 use self::clients::GroupClient;
-use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::program::ServiceProgram;
+use crate::operations::context::{ClusterContext, Group};
+use crate::operations::program::ServiceProgram;
 
 /// Keeps the instances from processing, and other commands from taking a savepoint. Dropping it lets them continue.
 #[derive(Debug, Default)]

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use topology::ir::{Environment, EnvironmentSetting, Service, Setting};
+use topology::internal::ir::{Environment, EnvironmentSetting, Service, Setting};
 
 use crate::failure::Failure;
-use crate::local::known_settings;
+use crate::operations::processes::known_settings;
 
 /// Fails if any setting of these services has no value, or a value of the wrong type. The error lists them all.
 ///

@@ -14,17 +14,17 @@ mod comparison;
 mod report;
 
 use schema::suggest::nearest;
-use topology::ir::{NEEDS_ONE_PARTITION, Service, Test, TestPartitions};
-use topology::{Diagnostic, Topology};
+use topology::Diagnostic;
+use topology::internal::ir::{NEEDS_ONE_PARTITION, Service, Test, TestPartitions, Topology};
 
 use self::codecs::TopicCodecs;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::program::ServiceProgram;
+use crate::operations::program::ServiceProgram;
 use crate::text::harmless;
 
 pub use self::comparison::{FieldDiff, Mismatch, RecordDiff};
-pub use self::report::{TestReport, TestSummary};
+pub use self::report::{TestReport, TestSummary, test_report};
 pub use self::validation::validate;
 
 /// Runs the tests of one manifest.
@@ -76,7 +76,7 @@ pub struct TestResult<'t> {
     /// The unmet expectations; empty if the test passed.
     pub failures: Vec<Mismatch>,
     /// The failures with the declared partition counts, if the test passed only on a single partition.
-    on_declared_partitions: Vec<Mismatch>,
+    pub(crate) on_declared_partitions: Vec<Mismatch>,
     /// The lines that expressions printed or logged.
     pub logs: Vec<String>,
 }
@@ -84,6 +84,27 @@ pub struct TestResult<'t> {
 impl TestResult<'_> {
     /// The warning about a test that passed only on one partition.
     pub fn warning(&self) -> Option<Diagnostic> {
+        self.outcome().warning()
+    }
+
+    fn outcome(&self) -> Outcome<'_> {
+        let Self { service, test, failures, on_declared_partitions, logs } = self;
+        Outcome { processor: service.name.as_str(), test, failures, on_declared_partitions, logs }
+    }
+}
+
+/// What a report needs of a result.
+#[derive(Clone, Copy)]
+pub(crate) struct Outcome<'r> {
+    pub(crate) processor: &'r str,
+    pub(crate) test: &'r Test,
+    pub(crate) failures: &'r [Mismatch],
+    pub(crate) on_declared_partitions: &'r [Mismatch],
+    pub(crate) logs: &'r [String],
+}
+
+impl Outcome<'_> {
+    pub(crate) fn warning(&self) -> Option<Diagnostic> {
         let mismatch = self.on_declared_partitions.first()?;
         let name = &self.test.name;
         let message = format!("test `{}` passes only if every topic has one partition", harmless(&name.value));

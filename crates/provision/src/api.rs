@@ -18,11 +18,13 @@ pub mod desired {
     pub use schema::compatibility::Level;
 
     pub use crate::api::aliases::desired::*;
+    #[cfg(not(without_facade))]
+    pub use crate::facade::state::{ConnectorRules, Desired};
     pub use crate::resource::acl::model::DesiredAcl;
-    pub use crate::resource::connector::model::{ConnectorRules, DesiredConnector};
+    pub use crate::resource::connector::model::DesiredConnector;
     pub use crate::resource::external::{External, ExternalSubject, ExternalTopic};
     pub use crate::resource::ownership::origin::DesiredEnvironment;
-    pub use crate::resource::state::{Desired, DesiredAccess};
+    pub use crate::resource::state::DesiredAccess;
     pub use crate::resource::subject::model::{DesiredReference, DesiredSubject, Subject};
     pub use crate::resource::subject::partitioning::{KeyedSource, Partitioning};
     pub use crate::resource::topic::model::{DesiredReader, DesiredTopic};
@@ -33,16 +35,18 @@ pub mod desired {
 pub mod observed {
     pub use crate::api::aliases::observed::*;
     pub use crate::client::registry::wire::Verdict;
+    #[cfg(not(without_facade))]
+    pub use crate::facade::state::{Observed, ObservedAuthorizer};
     pub use crate::model::reply::Reply;
     pub use crate::monitor::lag::{GroupMember, GroupStatus, PartitionLag};
     pub use crate::monitor::layout::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
     pub use crate::monitor::liveness::{BrokerLiveness, ClusterLiveness};
     pub use crate::monitor::settings::{EffectiveSetting, SettingSource};
     pub use crate::monitor::sizes::TopicLog;
-    pub use crate::resource::acl::model::{Decision, ObservedAccess, ObservedAcl, ObservedAuthorizer, decision};
+    pub use crate::resource::acl::model::{Decision, ObservedAccess, ObservedAcl, decision};
     pub use crate::resource::connector::model::{ObservedConnect, ObservedConnector};
     pub use crate::resource::replica::model::{PlacedBroker, PlacedPartition, Placement};
-    pub use crate::resource::state::{Observed, ObservedClients};
+    pub use crate::resource::state::ObservedClients;
     pub use crate::resource::subject::model::{
         Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered,
     };
@@ -91,15 +95,15 @@ pub mod connect {
 
 /// Reads the current state of the cluster and the registry in bulk.
 pub mod observe {
-    pub use crate::engine::observe::run::observe_run;
-    pub use crate::engine::observe::{
-        everything, observe, observe_with_claims, ownership_records, placement, replicas,
-    };
+    pub use crate::engine::observe::ownership_records;
+    #[cfg(not(without_facade))]
+    pub use crate::facade::reads::{everything, observe, observe_run, observe_with_claims, placement, replicas};
 }
 
 /// Checks declared schemas for compatibility with the registered versions, without sending requests.
+#[cfg(not(without_facade))]
 pub mod contracts {
-    pub use crate::resource::subject::contracts::{check, deployment_orders, diagnostics};
+    pub use crate::facade::plans::{check, deployment_orders, diagnostics};
 }
 
 /// Compares the desired state with the current state, and computes the steps between them.
@@ -122,11 +126,13 @@ pub mod contracts {
 ///   ACLs are created after topics, and deleted last. Connectors follow everything that is created.
 pub mod plan {
     pub use crate::api::aliases::plan::*;
-    pub use crate::engine::ownership::handover::{Adoption, adopt, release, release_external};
-    pub use crate::engine::plan::replicas::{cancel, elect, reassign};
+    pub use crate::engine::ownership::handover::Adoption;
     pub use crate::engine::plan::stakes::{Stake, Unreviewed};
-    pub use crate::engine::plan::{Counts, FORMAT_VERSION, Plan, plan, plan_with_claims};
-    pub use crate::engine::undo::undo;
+    pub use crate::engine::plan::{Counts, FORMAT_VERSION, Plan};
+    #[cfg(not(without_facade))]
+    pub use crate::facade::plans::{
+        adopt, cancel, check_external_schemas, elect, plan, plan_with_claims, reassign, release, release_external, undo,
+    };
     pub use crate::model::config::{KEPT_CONFIG, Override};
     pub use crate::model::problem::Problem;
     pub use crate::resource::change::*;
@@ -139,22 +145,24 @@ pub mod plan {
     pub use crate::resource::ownership::{ClaimRepair, PlannedClaim};
     pub use crate::resource::step::Step;
     pub use crate::resource::subject::differences::Difference;
-    pub use crate::resource::subject::external::check_external_schemas;
     pub use crate::resource::topic::model::is_internal;
 }
 
 /// Detects changes to a cluster since a manifest was last applied.
 pub mod drift {
-    pub use crate::engine::drift::accept::{Acceptance, accept};
+    pub use crate::engine::drift::accept::Acceptance;
     pub use crate::engine::drift::unreadable::Unreadable;
-    pub use crate::engine::drift::{Drift, Drifted, drift};
+    pub use crate::engine::drift::{Drift, Drifted};
+    #[cfg(not(without_facade))]
+    pub use crate::facade::reads::{accept, drift};
     pub use crate::model::drift::Fate;
 }
 
 /// Checks the credentials, the brokers, the ACLs and the registry of a connection, without changing anything.
 pub mod doctor {
+    #[cfg(not(without_facade))]
+    pub use crate::facade::reads::diagnose;
     pub use crate::model::check::{Check, CheckStatus};
-    pub use crate::monitor::doctor::diagnose;
 }
 
 /// The passwords that a running plan sets. A plan contains only their sources.
@@ -228,19 +236,46 @@ pub mod internal {
     pub use crate::client::registry::listing::{SubjectNames, latest_versions, subject_history};
     pub use crate::engine::apply::apply_admitted;
     pub use crate::engine::apply::queue::Admission;
-    pub use crate::engine::observe::for_one_plan;
+    pub use crate::engine::drift::accept::accept;
+    pub use crate::engine::drift::drift;
+    pub use crate::engine::observe::run::observe_run;
+    pub use crate::engine::observe::{everything, for_one_plan, observe, observe_with_claims, placement, replicas};
+    pub use crate::engine::ownership::handover::{adopt, release, release_external};
+    pub use crate::engine::plan::replicas::{cancel, elect, reassign};
     pub use crate::engine::plan::stakes::unreviewed_losses;
+    pub use crate::engine::plan::{plan, plan_with_claims};
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
+    pub use crate::engine::undo::undo;
+    #[cfg(not(without_facade))]
+    pub use crate::facade::state::bridge;
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
+    pub use crate::monitor::doctor::diagnose;
+    pub use crate::monitor::lag::subscription::subscriptions;
+    pub use crate::monitor::poller::poll_cluster;
     pub use crate::resource::acl::authorization::{Authorization, overrides};
+    pub use crate::resource::acl::model::ObservedAuthorizer;
     pub use crate::resource::connector::catalog::{Catalogs, read_catalogs, take_observed_catalogs};
+    pub use crate::resource::connector::model::ConnectorRules;
+    pub use crate::resource::connector::observe::connector_statuses;
     pub use crate::resource::connector::risk::{LOST_DELETIONS, SERVER_LOCK, captures_changes, locks_server};
+    pub use crate::resource::connector::settings::with_connect;
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};
     pub use crate::resource::connector::snapshot::deletion::require_reviewed_deletions;
     pub use crate::resource::connector::snapshot::model::{SnapshotFailure, StaleTables, TableSnapshot};
     pub use crate::resource::connector::snapshot::record::forget_snapshots;
     pub use crate::resource::connector::snapshot::state::{stale_tables, store_fingerprints};
     pub use crate::resource::notice::methods::{backfill_available, database_notice, path_changed, store_changed};
+    pub use crate::resource::ownership::origin::{desired_environment, destroying};
     pub use crate::resource::selection::Selection;
     pub use crate::resource::selection::selector::Selector;
+    pub use crate::resource::state::{Desired, Observed};
+    pub use crate::resource::subject::contracts::denied_schema_changes;
+    pub use crate::resource::subject::external::check_external_schemas;
+    pub use crate::resource::subject::observe::declared::declared_version;
+    pub use crate::resource::subject::observe::observe_subjects;
+    pub use crate::resource::topic::recreate::recreate_topics;
+
+    pub mod contracts {
+        pub use crate::resource::subject::contracts::{check, deployment_orders, diagnostics};
+    }
 }

@@ -12,6 +12,7 @@
 //! * `resource`: one folder for each kind of resource, and the types that list all kinds.
 //! * `engine`: observe, plan, apply, undo and drift across all kinds, with ownership and the run history.
 //! * `monitor`: consumer lag, broker liveness and diagnostics. `backup`: registry export and import.
+//! * `facade`: the released [`Desired`] and [`Observed`], and the functions that take them.
 //! * `api`: the public modules.
 
 mod text;
@@ -21,24 +22,25 @@ mod resource;
 mod engine;
 mod monitor;
 mod backup;
+#[cfg(not(without_facade))]
+mod facade;
 mod api;
 
 pub use api::apply::{Event, Parallelism, Report, apply, apply_as, apply_in_turn, validate};
 pub use api::claims::Claims;
 pub use api::connection::{Connection, Timeouts};
-pub use api::desired::Desired;
-pub use api::drift::{Drift, drift};
+pub use api::drift::Drift;
 pub use api::error::Error;
 pub use api::liveness::LivenessPoller;
-pub use api::observe::{everything, observe, observe_run, observe_with_claims};
-pub use api::observed::{ClusterLiveness, GroupMember, GroupStatus, Layout, Observed, TopicLog};
+pub use api::observed::{ClusterLiveness, GroupMember, GroupStatus, Layout, TopicLog};
 pub use api::passwords::Passwords;
-pub use api::plan::{Plan, plan, plan_with_claims};
+pub use api::plan::Plan;
 pub use api::runs::{Invocation, Outcome, Purpose, RunId, runs};
 pub use api::status::{group_lag, groups, logs, probe, reach, silent, subscription_lag};
 pub use api::*;
 pub use client::target::{Target, cluster_id};
 pub use engine::plan::measure::{measure, note_replaced_throttles};
+#[cfg(not(without_facade))]
+pub use facade::root::*;
 pub use monitor::lag::subscription::Subscription;
 pub use monitor::poller::ClusterPoller;
-pub use resource::topic::recreate::recreate_topics;

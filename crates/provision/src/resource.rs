@@ -9,7 +9,6 @@
 //! `notice` their notices. The remaining files are what every kind uses.
 
 pub(crate) mod state;
-pub(crate) mod extension;
 pub(crate) mod change;
 pub(crate) mod notice;
 pub(crate) mod step;
@@ -32,8 +31,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use topology::access::Acl;
-use topology::ir::{Clients, Credentials, Limits};
+use topology::internal::access::Acl;
+use topology::internal::ir::{Clients, Credentials, Limits};
 
 use self::connector::model::ConnectorDefinition;
 use self::notice::Notice;

@@ -7,7 +7,9 @@
 
 use std::time::Duration;
 
-use crate::ir::{FailureRole, Granted, Guarantee, Processor, Producer, Reading, Service, ServiceKind, Topology};
+use crate::internal::ir::{
+    FailureRole, Granted, Guarantee, Processor, Producer, Reading, Service, ServiceKind, Topology,
+};
 use crate::name::{PrincipalName, ServiceName};
 use crate::source::Location;
 
@@ -140,7 +142,7 @@ fn add_service(collector: &mut Collector<'_, '_>) {
     match &service.kind {
         ServiceKind::Producer(producer) if producer.outbox.is_some() => add_outbox_relay(collector, producer),
         // Only Rust producers wait for the result of a command.
-        ServiceKind::Producer(_) if topology.package_language(service).is_some() => {}
+        ServiceKind::Producer(_) if service.package_language().is_some() => {}
         ServiceKind::Producer(producer) => add_command_sender(collector, producer),
         ServiceKind::Processor(processor) => reads(collector, &processor.reading),
         ServiceKind::Consumer(consumer) => reads(collector, &consumer.reading),

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Allowance, Overrides, Topology};
+use crate::internal::ir::{Allowance, Overrides, Topology};
 use crate::lint::BOUNDARY;
 use crate::rule::Rule;
 use crate::source::{FileId, Location};
@@ -80,7 +80,7 @@ pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Di
 struct Scopes<'t> {
     topology: &'t Topology,
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
-    /// Each schema file, with the locations of the entries that name it.
+    /// Each schema file, with the locations of the entries that name it, or else of those that import it.
     schemas: BTreeMap<FileId, Vec<Location>>,
     /// Maps each override in an environment to the declaration that it overrides.
     overrides: BTreeMap<Location, Location>,
@@ -97,12 +97,19 @@ impl<'t> Scopes<'t> {
         for schema in &topology.schemas {
             schemas.entry(schema.source).or_default().push(schema.declared);
         }
+        let mut importers: BTreeMap<FileId, Vec<Location>> = BTreeMap::new();
+        for schema in &topology.schemas {
+            for file in schema.document_files.iter().filter(|file| !schemas.contains_key(file)) {
+                importers.entry(*file).or_default().push(schema.declared);
+            }
+        }
+        schemas.append(&mut importers);
         let mut overrides = BTreeMap::new();
         for environment in &topology.environments {
             let Overrides { topics, services, connectors, .. } = &*environment.overrides;
             overrides.extend(topics.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(connectors.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
-            let settings = topology.environment_extension(environment).schemas.settings.iter();
+            let settings = environment.overrides.schemas.settings.iter();
             overrides.extend(settings.map(|(id, entry)| (entry.location, topology[*id].declared)));
             overrides.extend(services.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
         }
@@ -123,8 +130,7 @@ impl<'t> Scopes<'t> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();
         };
-        if !crate::rule::can_be_allowed(finding.code, finding.severity) || finding.code == crate::rule::POLICY_VIOLATION
-        {
+        if !crate::rule::can_be_allowed(finding.code, finding.severity) {
             return Vec::new();
         }
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);

@@ -1,13 +1,15 @@
-//! Collects the findings of loading and linting a project, and removes those that the manifest allows.
+//! Collects the findings of loading and linting a project, and applies the manifest's `allow` entries and lint levels.
 
 mod suggested;
 
 use crate::allowance;
-use crate::compatibility;
 use crate::diagnostic::Diagnostic;
-use crate::ir::Date;
+use crate::internal::compatibility;
+use crate::internal::ir::Date;
+use crate::internal::load::Loaded;
+use crate::levels::with_levels;
 use crate::lint::{depends_on_grants, lint_on};
-use crate::load::Loaded;
+use crate::rule::schema_codes;
 
 /// Returns all findings about a manifest, in source order. The expiry dates of policy exemptions are ignored.
 pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
@@ -16,6 +18,15 @@ pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
 
 /// Like [`check`], but treats a policy exemption whose last day is before `today` as expired.
 pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
+    let findings = check_without_levels(loaded, today);
+    match &loaded.topology {
+        Some(topology) => with_levels(topology, findings),
+        None => findings,
+    }
+}
+
+/// Like [`check_on`], but each finding has the severity of its rule. Only these errors keep a topology from running.
+pub fn check_without_levels(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let mut findings = loaded.diagnostics.clone();
     let Some(topology) = &loaded.topology else { return findings };
     let is_whole = loaded.is_whole();
@@ -27,7 +38,9 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     //   manifests have both the grant and the entry.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
     let needs_revision = |code: &str| {
-        compatibility::CODES.contains(&code) || compatibility::PACKAGE_RULES.iter().any(|rule| rule.code == code)
+        compatibility::CODES.contains(&code)
+            || compatibility::PACKAGE_RULES.iter().any(|rule| rule.code == code)
+            || schema_codes().any(|(known, _)| known == code)
     };
     let was_checked = |code: &str| is_whole && !needs_revision(code) && !is_granted(code);
     findings = allowance::remove_allowed(topology, findings, was_checked);

@@ -38,34 +38,29 @@ use schema::compatibility::{Difference, Direction, Failure, Report};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
+pub use crate::internal::ir::rebuild::source_warnings;
 pub use crate::rule::{FEWER_PARTITIONS, PRIMITIVE_CHANGED, STARTS_OVER, STATE_CHANGED};
 pub use abandoned::TOPIC_ABANDONED;
 pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
+pub use backfill::BackfillScope;
 pub use declared::{Compared, Declared};
+pub use derivable::{DerivableBranch, derivable_branches};
 pub use encoding::{ENCODING_CHANGED, allows_encoding_change, encodes_like};
 pub use identity::StateIdentities;
 pub(crate) use namespace::RULES as NAMESPACE_RULES;
 pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
 pub(crate) use package::RULES as PACKAGE_RULES;
+pub use package::{PackageChanges, version_findings};
 pub use partitioning::KEYS_MOVE;
+pub use paths::{OldInput, PathChange, PathEdit, PathStart, path_refusal};
+pub use reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
 pub use state::{AGGREGATES_MOVED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
+pub use store_change::StoreChange;
 pub use stored::{RowSchemas, Unreadable};
 pub(crate) use topics::RULES as TOPIC_RULES;
 pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
-
-/// What only the other crates of this workspace use. It may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::compatibility::backfill::BackfillScope;
-    pub use crate::compatibility::derivable::{DerivableBranch, derivable_branches};
-    pub use crate::compatibility::package::{PackageChanges, version_findings};
-    pub use crate::compatibility::paths::{OldInput, PathChange, PathEdit, PathStart, path_refusal};
-    pub use crate::compatibility::reprocessing::{TableLookup, sinks_from, stores_downstream, table_lookups};
-    pub use crate::compatibility::store_change::StoreChange;
-    pub use crate::ir::rebuild::source_warnings;
-}
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
 pub(crate) const CODES: [&str; 15] = [

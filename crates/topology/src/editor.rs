@@ -31,16 +31,16 @@ pub use complete::{Completion, CompletionKind, Completions};
 pub use rename::RenameError;
 
 use crate::diagnostic::Fix;
-use crate::load::{DirectoryEntry, Loaded, ProjectFiles, load_project};
+use crate::internal::load::{DirectoryEntry, Loaded, ProjectFiles, load_project};
 use crate::source::FileId;
 
 /// A loaded project, with the exact text of its files. In [`Loaded::sources`], by contrast, secrets are concealed.
 pub struct Project {
     /// The result of loading the project.
     pub loaded: Loaded,
-    manifest: String,
+    pub(crate) manifest: String,
     /// Every file that was read, by its path relative to the manifest.
-    texts: BTreeMap<String, String>,
+    pub(crate) texts: BTreeMap<String, String>,
 }
 
 /// Reads files from `replaced` first, and records the text of every file that is read.
@@ -63,7 +63,7 @@ impl Project {
         let recorder = Recorder { files, replaced, read: RefCell::default() };
         let mut loaded = load_project(manifest, recorder.read(manifest)?, &recorder);
         if let Some(topology) = &mut loaded.topology {
-            crate::rust::internal::read_lock(topology, files);
+            crate::internal::rust::read_lock(topology, files);
         }
         Ok(Self { loaded, manifest: manifest.to_owned(), texts: recorder.read.into_inner() })
     }

@@ -11,7 +11,7 @@ use std::num::NonZeroU32;
 use serde::Serialize;
 use serde_json::Value as Json;
 
-use crate::ir::{
+use crate::internal::ir::{
     Cluster, ConnectProvider, Connector, ConnectorId, Environment, Layer, Registry, Service, ServiceId,
     ServiceSettings, Topic, TopicId, TopicSettings, Topology,
 };
@@ -62,6 +62,9 @@ pub struct Resolved {
     /// The declared names and version of the generated packages.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub package: Vec<Setting>,
+    /// The lint levels that differ from the severities of their rules, or that the manifest sets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    lints: Vec<Setting>,
 }
 
 /// A declaration, such as a topic or a service.
@@ -93,8 +96,7 @@ struct Builder<'t> {
 }
 
 impl Effective {
-    /// The effective values of an environment.
-    pub fn of(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
+    pub(crate) fn new(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let builder = Builder { topology, environment, sources };
         let ids = topology.as_declared().services().map(|(id, _)| id).filter(|id| topology.has_service(*id));
@@ -132,10 +134,16 @@ impl Effective {
     }
 }
 
-impl Resolved {
+impl Topology {
     /// The effective values of an environment.
-    pub fn of(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
-        let effective = Effective::of(topology, environment, sources);
+    pub fn resolved(&self, environment: &Environment, sources: &Sources) -> Resolved {
+        Resolved::new(self, environment, sources)
+    }
+}
+
+impl Resolved {
+    fn new(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
+        let effective = Effective::new(topology, environment, sources);
         let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let builder = Builder { topology, environment, sources };
         Self {
@@ -147,6 +155,7 @@ impl Resolved {
             quotas: builder.quotas(),
             runtime: builder.runtime(),
             package: builder.package(),
+            lints: builder.lints(),
         }
     }
 
@@ -159,7 +168,7 @@ impl Resolved {
             ("users", &self.users),
             ("quotas", &self.quotas),
         ]);
-        for (key, values) in [("runtime", &self.runtime), ("package", &self.package)] {
+        for (key, values) in [("runtime", &self.runtime), ("package", &self.package), ("lints", &self.lints)] {
             if !values.is_empty() {
                 text += &format!("{key}:\n");
                 write_values(&mut text, "  ", values);
@@ -171,7 +180,7 @@ impl Resolved {
 
 impl Entry {
     /// The effective values of one topic in an environment.
-    pub fn of_topic(topology: &Topology, id: TopicId, environment: &Environment, sources: &Sources) -> Self {
+    pub(crate) fn for_topic(topology: &Topology, id: TopicId, environment: &Environment, sources: &Sources) -> Self {
         let mut topic = topology[id].clone();
         topic.configure(&topology.layers.of_topic(id, &environment.overrides));
         Builder { topology, environment, sources }.topic(id, &topic)
@@ -289,7 +298,7 @@ impl Builder<'_> {
             let replicas = origin(&|own| location(own.replication_factor.as_ref()));
             values.push(self.setting(
                 "replication_factor",
-                replica_count(self.topology.known_replicas(topic)),
+                replica_count(topic.replication_factor.value.count()),
                 replicas,
             ));
             values.push(self.setting("protected", topic.protected, origin(&|own| location(own.protected.as_ref()))));
@@ -313,7 +322,7 @@ impl Builder<'_> {
         let entries = self.topology.internal_topics(service).into_iter().map(|topic| {
             let mut values = vec![
                 derived("partitions", topic.partitions.get().into()),
-                derived("replication_factor", replica_count(topic.replication_factor)),
+                derived("replication_factor", replica_count(topic.replication_factor.count())),
             ];
             values.extend(topic.config.iter().map(|(key, value)| derived(key, scalar(value))));
             Entry { name: topic.name.to_string(), values }
@@ -328,8 +337,8 @@ impl Builder<'_> {
             overridden.iter().chain(&own).find_map(|(layer, settings)| Some((*layer, location(settings)?)))
         };
         let principal = self.topology.principal(service).to_string();
-        let process = match self.topology.host(service).zip(self.topology.runs_in(service)) {
-            Some((host, at)) => self.setting("runs_in", host.name.as_str(), Some((Layer::Declaration, at))),
+        let process = match self.topology.host(service).zip(service.runs_in()) {
+            Some((host, at)) => self.setting("runs_in", host.name.as_str(), Some((Layer::Declaration, at.location))),
             None => self.setting("instances", service.instances.get(), origin(&|own| location(own.instances.as_ref()))),
         };
         let mut values =

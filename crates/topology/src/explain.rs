@@ -23,9 +23,7 @@ mod yaml;
 #[cfg(test)]
 mod tests;
 
-use crate::alias;
-use crate::allowance;
-use crate::lint;
+use crate::{alias, allowance, lint};
 
 pub use crate::rule::Rule;
 
@@ -49,9 +47,9 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(flows::RULES)
         .chain(service_tests::RULES)
         .chain(schema::RULES)
-        .chain(crate::compatibility::TOPIC_RULES)
-        .chain(crate::compatibility::NAMESPACE_RULES)
-        .chain(crate::compatibility::PACKAGE_RULES)
+        .chain(crate::internal::compatibility::TOPIC_RULES)
+        .chain(crate::internal::compatibility::NAMESPACE_RULES)
+        .chain(crate::internal::compatibility::PACKAGE_RULES)
         .chain(references::RULES)
         .chain(protobuf::RULES)
         .chain(json_schema::RULES)

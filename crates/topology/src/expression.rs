@@ -16,7 +16,7 @@ pub use used::Used;
 pub(crate) use variable::state_variable;
 
 /// A Rust expression and where it was written.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Expression {
     /// The Rust source: the YAML scalar with its escapes and folds resolved.
     pub text: String,

@@ -20,9 +20,9 @@ use std::io;
 
 use crate::alias;
 use crate::diagnostic::{Diagnostic, Fix};
-use crate::editor::Project;
-use crate::editor::index::{Index, Role};
-use crate::load::ProjectFiles;
+use crate::internal::editor::Project;
+use crate::internal::editor::index::{Index, Role};
+use crate::internal::load::ProjectFiles;
 use crate::source::Location;
 use crate::syntax::{Kind, Tree, Value, boolean, walk};
 use spelling::{Vocabulary, is_near, is_same};
@@ -78,7 +78,7 @@ pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<Stri
 
 /// The safe fixes, in source order and without overlaps.
 fn safe_fixes(project: &Project) -> Vec<Fix> {
-    let of_lint: Vec<Diagnostic> = project.loaded.topology.iter().flat_map(crate::lint).collect();
+    let of_lint: Vec<Diagnostic> = project.loaded.topology.iter().flat_map(crate::lint::lint).collect();
     let all = project.loaded.diagnostics.iter().chain(&of_lint);
     let findings: Vec<_> = all.filter(|finding| finding.fix.is_some()).collect();
     if findings.is_empty() {
@@ -134,7 +134,7 @@ impl<'t> SafetyCheck<'t> {
             "manifest::unknown-key" => spelling::is_certain(old, new, &self.vocabulary.keys),
             "manifest::unknown-word" => spelling::is_certain(old, new, &self.vocabulary.words),
             "manifest::wrong-type" | "topic::config-value" => old == new || boolean(old) == Some(new.as_str()),
-            "allow::unknown-code" => is_same(old, new),
+            "allow::unknown-code" | "lints::unknown-code" => is_same(old, new),
             "reference::unresolved" => is_same(old, new) && !self.has_similar_name(new),
             _ => false,
         };

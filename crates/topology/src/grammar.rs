@@ -18,6 +18,7 @@ pub(crate) mod service;
 pub(crate) mod stage;
 pub(crate) mod test;
 pub(crate) mod topic;
+pub(crate) mod version;
 pub(crate) mod word;
 pub(crate) mod workload;
 
@@ -239,7 +240,7 @@ pub const MANIFEST: Shape = Shape {
     noun: "the manifest",
     keys: &[
         key("topology", Type::Text, "The name of the system, and the prefix of its crates and consumer groups."),
-        key("version", word::<word::Grammar>(), "The version of the manifest format."),
+        key("version", word::<version::ManifestVersion>(), "The version of the manifest, which selects its defaults."),
         key(
             "runtime",
             Type::Either(&[Type::Word(|| vec!["vendored"]), Type::Mapping(&package::RUNTIME)]),
@@ -248,6 +249,11 @@ pub const MANIFEST: Shape = Shape {
         INCLUDE,
         delegation::DELEGATIONS,
         ALLOW,
+        key(
+            "lints",
+            Type::Map(MapKey::LintCode, &word::<crate::internal::ir::LintLevel>()),
+            "The level of each lint code in all files: `allow`, `warn` or `deny`.",
+        ),
         ENVIRONMENTS,
         key("defaults", Type::Mapping(&topic::DEFAULTS), "Default settings for the topics of all files."),
         SCHEMAS,

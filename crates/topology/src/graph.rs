@@ -34,7 +34,7 @@ use std::fmt::{self, Write as _};
 
 use serde::Serialize;
 
-use crate::ir::{Environment, Payload, Service, ServiceKind, StageId, Topic, TopicId, Topology};
+use crate::internal::ir::{Environment, Payload, Service, ServiceKind, StageId, Topic, TopicId, Topology};
 use crate::source::Spanned;
 
 use environment::{cluster, control, registry};
@@ -43,7 +43,7 @@ pub use flow::flow;
 pub use overlay::{EdgeOverlay, Health, NodeOverlay, Overlay};
 pub use page::{SCRIPT, STYLE};
 pub use system::system;
-pub use trace::{Entry, connector_impact, impact, lineage};
+pub use trace::{Entry, connector_impact, entries, entry_name, impact, lineage};
 
 /// Nodes in groups, and the edges between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -152,7 +152,7 @@ pub enum EdgeKind {
 pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     let mut groups = vec![cluster(environment)];
     groups.extend(registry(environment));
-    groups.push(boxed("topics", "topics", topology.topics().map(|entry| topic(topology, entry)).collect()));
+    groups.push(boxed("topics", "topics", topology.topics().map(topic).collect()));
     groups.push(boxed("services", "services", services(topology)));
     groups.push(boxed("connectors", "Kafka Connect", connectors::nodes(topology)));
     groups.push(boxed("clients", "other clients", grants::nodes(topology)));
@@ -173,7 +173,7 @@ pub fn data_flow(topology: &Topology) -> Graph {
 /// Like [`data_flow`], with the helper topics of sources.
 fn full_data_flow(topology: &Topology) -> Graph {
     let clients = [services(topology), connectors::nodes(topology), grants::nodes(topology)].concat();
-    let nodes = topology.topics().map(|entry| topic(topology, entry)).chain(clients).collect();
+    let nodes = topology.topics().map(topic).chain(clients).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
     Graph { title: format!("{}: producers and consumers", topology.name), groups, edges: records(topology) }
 }
@@ -260,11 +260,13 @@ fn edge(from: impl Into<String>, to: impl Into<String>, label: impl Into<String>
     Edge { from, to, label, amount: String::new(), kind, only_from: Vec::new() }
 }
 
-fn topic(topology: &Topology, (id, topic): (TopicId, &Topic)) -> Node {
+fn topic((id, topic): (TopicId, &Topic)) -> Node {
     let plural = |count: u32, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let partitions = plural(topic.partitions.value.get(), "partition");
-    let replicas = topology
-        .known_replicas(topic)
+    let replicas = topic
+        .replication_factor
+        .value
+        .count()
         .map_or_else(|| "default replicas".to_owned(), |count| plural(count.get(), "replica"));
     let about = match (topic.external, topic.known_partitions()) {
         (None, _) => format!("{partitions}, {replicas}"),

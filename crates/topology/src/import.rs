@@ -40,7 +40,8 @@ pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS};
 
 use self::catalog::Catalog;
 use self::payloads::{Payloads, Remarks, Survey};
-use crate::access::Acl;
+use crate::grammar::version::ManifestVersion;
+use crate::internal::access::Acl;
 use crate::name::TopologyName;
 use crate::yaml::{Style, Yaml};
 
@@ -239,7 +240,7 @@ fn project(
     let access = clients::section((&found.access, &details.acls), &names, &gaps.acls, &mut unnamed);
     let [connectors, external] = connectors::sections(&details.connectors, &names, &mut unnamed);
     topics.extend(external);
-    let mut text = format!("topology: {name}\nversion: 1\n");
+    let mut text = format!("topology: {name}\nversion: {}\n", ManifestVersion::NEWEST.0);
     let allowances = services::allowances(found, details.connectors.values().map(|it| it.uses(&names)));
     if !allowances.is_empty() {
         text += "\n# Remove these once the services are declared.\nallow:\n";

@@ -8,10 +8,10 @@ mod access;
 mod environment;
 mod authentication;
 mod layers;
-mod extension;
 mod namespace;
 mod replicas;
 mod schema_overrides;
+mod lints;
 mod policy;
 mod value_rule;
 mod boundary;
@@ -22,7 +22,6 @@ mod pinned;
 pub(crate) mod name_lock;
 mod subjects;
 mod key_version;
-mod framing;
 mod plain_keys;
 mod failure;
 mod internal;
@@ -100,22 +99,24 @@ pub use environment::{
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
-pub(crate) use extension::{EnvironmentExtension, Extensions, PolicyExtension, SchemaExtension, ServiceExtension};
+#[cfg(not(without_facade))]
+pub(crate) use expressions::mapped;
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
-pub(crate) use key_version::KeyVersions;
 pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
 pub use language::Language;
 pub(crate) use language::Library;
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
+pub(crate) use lints::{Lint, LintLevel, Lints};
 pub use namespace::Namespace;
 pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
 pub(crate) use pinned::pinned_files;
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
+pub use replicas::Replicas;
 pub use retractions::Retractions;
 pub use rows::Gives;
 pub use schedule::Schedule;
@@ -131,8 +132,6 @@ pub use stored::{StoredAccumulator, StoredRows};
 pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 pub(crate) use subjects::DeclaredSubject;
 pub use subjects::{SubjectReference, SubjectVersion, subject_context, subject_relative_to};
-#[doc(hidden)]
-pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, NEEDS_ONE_PARTITION, Step, Test,
     TestPartitions, VALUE_MISMATCH,
@@ -180,14 +179,16 @@ pub struct Topology {
     pub(crate) boundaries: Arc<Boundaries>,
     /// The lint suppressions (`allow` entries).
     pub allowances: Vec<Allowance>,
+    /// The lint levels.
+    pub(crate) lints: Lints,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
     /// The declarations under `connectors`; see [`Topology::connectors`].
     pub connectors: Vec<Connector>,
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
-    /// The data that the released structs of the declarations have no field for.
-    pub(crate) extensions: Arc<Extensions>,
+    /// The names and the version of the generated packages.
+    pub(crate) package: Arc<Package>,
     /// The names that generated types already have.
     pub(crate) name_lock: Arc<name_lock::NameLock>,
     /// The declarations that errors in the manifest have affected.
@@ -247,7 +248,7 @@ id! {
 }
 
 /// A lint suppression: one entry of `allow`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Allowance {
     /// The lint code to suppress. It is a known code whose severity is not `error`.
     pub code: Spanned<String>,
@@ -296,6 +297,10 @@ pub struct Topic {
     pub value_strategy: Spanned<SubjectNameStrategy>,
     /// The location of `framing: none`, if its values are plain JSON without a schema id.
     pub unframed: Option<Location>,
+    /// The location of `key_framing: none`, if its keys are plain JSON without a schema id.
+    pub unframed_keys: Option<Location>,
+    /// The registered version of the key subject whose id its keys are written with, if declared.
+    pub key_version: Option<Spanned<NonZeroU32>>,
     /// The location of `validate: true`, which makes brokers reject records that do not match the schema.
     pub validate: Option<Location>,
     /// Whether it is protected from deletion, even after it is removed from the manifest. Default: false.
@@ -304,8 +309,8 @@ pub struct Topic {
     pub tombstones: bool,
     /// The number of partitions. Default: 1; see [`Topic::known_partitions`].
     pub partitions: Spanned<NonZeroU32>,
-    /// The number of replicas. Default: 3; see [`Topology::known_replicas`].
-    pub replication_factor: Spanned<NonZeroU32>,
+    /// The number of replicas. Default: 3.
+    pub replication_factor: Spanned<Replicas>,
     /// The topic configuration in Kafka's notation, merged from `config`, `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,
     /// The expected traffic, if declared.
@@ -325,7 +330,7 @@ pub enum Payload {
     Int,
     /// 64 bits, big endian (Kafka's `LongSerializer`).
     Long,
-    /// A record of a schema, in the Schema Registry wire format unless [`Topology::is_unframed`].
+    /// A record of a schema, in the Schema Registry wire format unless the topic is unframed.
     Schema(SchemaId),
     /// A record of one of several schemas, in the Schema Registry wire format.
     OneOf(ChoiceId),
@@ -358,9 +363,9 @@ impl Topology {
         self.services.iter().filter(|service| service.is_rust())
     }
 
-    /// The services that are launched and exported: all except the external ones.
+    /// The services that are launched and exported: all except the external ones and the guests.
     pub fn deployed_services(&self) -> impl Iterator<Item = &Service> + Clone {
-        self.services.iter().filter(|service| !service.is_external())
+        self.services.iter().filter(|service| service.has_process())
     }
 
     /// Every service with its id.

@@ -3,7 +3,7 @@
 //! Start at [`mod@load`], which turns the bytes of a manifest into findings and a [`Topology`]. This crate uses no network, no
 //! files and no clock.
 //!
-//! The modules form eight layers, lowest first. A module imports only modules that are listed before it, which
+//! The modules form nine layers, lowest first. A module imports only modules that are listed before it, which
 //! `cargo xtask guard` enforces. Some modules add methods to a type of a lower layer; the same order applies to calling them.
 //!
 //! 1. **Source**
@@ -35,7 +35,7 @@
 //!    * [`effective`]: the effective values of an environment, and where each comes from.
 //! 6. **Lint**
 //!    * [`fn@lint`]: finds declarations that cannot work, lose data or are likely mistakes.
-//!    * `allowance`: suppresses allowed findings.
+//!    * `allowance`: suppresses allowed findings; `levels`: applies the levels of `lints`.
 //!    * [`compatibility`]: compares two versions of a schema or a topology.
 //!    * [`mod@explain`]: every rule, with its explanation.
 //!    * [`mod@load`]: parses and resolves a project. It is in this layer because `allow` can name any rule.
@@ -47,7 +47,11 @@
 //!    * [`json_schema`]: the JSON Schema of the manifest.
 //!    * [`editor`]: completion, hover, navigation and rename.
 //!    * [`fix`]: applies the fixes that are safe.
+//!    * `edit`: sets a value in a YAML file.
 //!    * [`pull`]: copies the schemas of external topics from a registry.
+//!    * `upgrade`: moves a manifest to the newest version.
+//! 9. **Released API**
+//!    * `facade`: the public types that show the IR, and the functions that take them; `shared`: one field of that type.
 
 pub mod source;
 mod limit;
@@ -71,39 +75,61 @@ mod pricing;
 mod setting_kind;
 mod secret;
 pub mod expression;
-pub mod ir;
-pub mod rust;
 
 pub mod grammar;
 mod resolve;
 
-pub mod access;
 pub mod cost;
-pub mod graph;
 pub mod effective;
 
 mod lint;
 mod allowance;
-pub mod compatibility;
+mod levels;
 pub mod explain;
-pub mod load;
 mod check;
 
 pub mod import;
 pub mod convert;
 
 pub mod json_schema;
-pub mod editor;
 pub mod fix;
+mod edit;
 pub mod pull;
+mod upgrade;
+
+/// For the crates of this workspace. It may change in any release.
+///
+/// The facade has public modules with the names of these, whose files are beside those of all other modules.
+#[doc(hidden)]
+#[path = ""]
+pub mod internal {
+    pub mod ir;
+    pub mod rust;
+    pub mod access;
+    pub mod graph;
+    pub mod compatibility;
+    pub mod load;
+    pub mod editor;
+
+    pub use crate::check::{check, check_on, check_without_levels};
+    #[cfg(not(without_facade))]
+    pub use crate::facade::bridge;
+    pub use crate::levels::{as_configured, denies_any, is_denied, with_levels};
+    pub use crate::lint::lint;
+    pub use crate::shared::{SharedTopology, share, unshare};
+    pub use crate::upgrade::{KeptDefault, Upgrade, UpgradeError, upgrade};
+}
+
+#[cfg(not(without_facade))]
+mod facade;
+mod shared;
 
 #[cfg(test)]
 mod testing;
 
-pub use check::{check, check_on};
 pub use diagnostic::{Diagnostic, Severity};
-pub use ir::Topology;
-pub use lint::{UPDATES_AS_RECORDS, lint};
-pub use load::{Loaded, load, load_project};
+#[cfg(not(without_facade))]
+pub use facade::public::*;
+pub use lint::UPDATES_AS_RECORDS;
 pub use rule::POLICY_VIOLATION;
 pub use secret::mask_passwords;

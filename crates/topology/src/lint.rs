@@ -50,7 +50,7 @@ mod policy;
 mod tests;
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Date, Topic, Topology};
+use crate::internal::ir::{Date, Topic, Topology};
 use crate::rule::Rule;
 
 pub(crate) use boundary::BOUNDARY;
@@ -63,7 +63,7 @@ pub(crate) use usage::depends_on_grants;
 const MAX_NAME_LENGTH: usize = 249;
 
 /// Returns all lint findings about a topology in all of its environments, in source order. The expiry dates of policy
-/// exemptions are ignored; see [`check_on`](crate::check_on).
+/// exemptions are ignored; see [`check_on`](crate::check::check_on).
 ///
 /// If the manifest had errors, findings about missing declarations may be caused by those errors.
 pub fn lint(topology: &Topology) -> Vec<Diagnostic> {

@@ -9,14 +9,11 @@ use schema::Span;
 use typed_arena::Arena;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::encoding;
-use crate::explain;
 use crate::findings::Findings;
-use crate::ir::Topology;
-use crate::limit;
+use crate::internal::ir::Topology;
 use crate::resolve::{self, Project};
 use crate::source::{Location, Sources};
-use crate::syntax;
+use crate::{encoding, explain, limit, syntax};
 
 pub use crate::files::{DirectoryEntry, ProjectFiles};
 
@@ -25,7 +22,8 @@ pub use crate::files::{DirectoryEntry, ProjectFiles};
 pub struct Loaded {
     /// The manifest, the files that it includes, and every schema file that was read.
     pub sources: Sources,
-    /// The parts of the topology that could be resolved; `None` if the manifest is not a mapping.
+    /// The parts of the topology that could be resolved; `None` if the manifest is not a mapping, or has a later
+    /// version.
     ///
     /// Nodes that an error made unresolvable are omitted, so the topology is complete only if there is no error
     /// ([`Loaded::is_whole`]). Nothing may be generated or applied from an incomplete topology, and checks for
@@ -83,6 +81,11 @@ pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFil
     let mut findings = Findings::new();
     let texts = Arena::new();
     let root = syntax::parse(manifest, &text, &mut findings);
+    if let Some(finding) = resolve::too_new(&root) {
+        let diagnostics = vec![finding];
+        crate::secret::conceal_written(&mut sources, &diagnostics);
+        return Loaded { sources, topology: None, diagnostics };
+    }
     let rules: Vec<_> = explain::rules().collect();
     let mut project = Project { sources: &mut sources, files, rules: &rules };
     let included = resolve::included(&root, &texts, &mut project, &mut findings);

@@ -8,14 +8,13 @@
 //! * `targets`: their subjects; `versions`: the version that each gets.
 //! * `copies`: compares files with registered versions.
 //! * `placement`: the file of each version; `references`: those of its references.
-//! * `entries`: new and changed entries of `schemas`; `edit`: changes YAML in place.
+//! * `entries`: new and changed entries of `schemas`.
 //! * `verification`: checks the project that would result.
 
 mod declarations;
 mod targets;
 mod copies;
 mod versions;
-mod edit;
 mod placement;
 mod entries;
 mod references;

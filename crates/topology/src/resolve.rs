@@ -10,7 +10,8 @@
 //! * [`mod@unit`], [`mod@time`]: durations, sizes and timestamps.
 //! * [`mod@include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
-//! * [`allowance`]: `allow` entries.
+//! * [`version`]: the version of the manifest. No later step knows it.
+//! * [`allowance`]: `allow` entries; [`lints`]: lint levels.
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
@@ -32,7 +33,9 @@ mod time;
 mod include;
 mod section;
 mod declared;
+mod version;
 mod allowance;
+mod lints;
 mod environment;
 mod tables;
 mod contract;
@@ -68,6 +71,7 @@ pub(crate) use include::included;
 #[cfg(test)]
 pub(crate) use include::tests::project as test_project;
 pub(crate) use price::prices;
+pub(crate) use version::too_new;
 
 use connector::Connectors;
 use fields::Fields;
@@ -78,8 +82,7 @@ use service::Services;
 
 use crate::findings::Findings;
 use crate::grammar::MANIFEST;
-use crate::grammar::word::Grammar;
-use crate::ir::{Extensions, Layers, Payload, Topology};
+use crate::internal::ir::{Layers, Payload, Topology};
 use crate::name::TopologyName;
 use crate::source::{Sources, Spanned};
 use crate::syntax::Tree;
@@ -114,9 +117,7 @@ fn resolve_with(
     let root = Fields::of_root(&MANIFEST, tree.root()?, findings)?;
     let roots = Roots::new((root, tree.root()?.location()), included, findings);
     let name = topology_name(&root, findings);
-    if let Some(field) = root.require("version", "1", findings) {
-        field.word::<Grammar>(findings);
-    }
+    let version = version::resolve(&root, findings);
     let (runtime, runtime_dependency) = package::runtime::resolve(&root, findings);
     let allowances =
         roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
@@ -127,7 +128,7 @@ fn resolve_with(
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), &tables, project, findings);
     let mut choices = Vec::new();
     let section = roots.section("topics", "topic", findings);
-    let topic::Topics { list: topics, settings, key_versions, unframed_keys, declared, only_in } =
+    let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
@@ -142,10 +143,8 @@ fn resolve_with(
         Connectors::resolve((&connectors, &tables), (&declared, &services.declared), project.sources, findings);
     let targets =
         overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
-    let (mut environments, mut extensions, indexes) =
-        environment::resolve(&roots, &targets, name.location, project.sources, findings);
-    let mut known =
-        Environments { roots: &roots, list: &mut environments, extensions: &mut extensions, names: &indexes };
+    let (mut environments, indexes) = environment::resolve(&roots, &targets, name.location, project.sources, findings);
+    let mut known = Environments { roots: &roots, list: &mut environments, names: &indexes };
     presence::resolve((&only_in, &services.only_in, &connectors.only_in), known.list, &indexes, findings);
     connectors.distinguish(&mut known);
     let schema_settings = contract::overrides::resolve(&contracts, &mut known, findings);
@@ -157,14 +156,12 @@ fn resolve_with(
         connectors: &connectors.declared,
         principals: RefCell::default(),
     };
-    let (policies, policy_extensions) =
-        policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
+    let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
     let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
     let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let package = package::resolve(&root, &contracts, findings);
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
-    let default_replicas = defaults.cluster_defaults(&settings, &environments);
     let topology = Topology {
         name,
         runtime,
@@ -183,6 +180,7 @@ fn resolve_with(
         exempt_principals: names.principals.into_inner(),
         boundaries: Arc::new(boundaries),
         allowances,
+        lints: lints::resolve(&root, &version, project.rules, findings),
         services: services.list,
         connectors: connectors.list,
         layers: Arc::new(Layers {
@@ -193,17 +191,8 @@ fn resolve_with(
             connectors: connectors.settings,
             schemas: schema_settings,
             access: all_access,
-            default_replicas,
         }),
-        extensions: Arc::new(Extensions {
-            package,
-            key_versions,
-            unframed_keys,
-            services: services.extensions,
-            environments: extensions,
-            policies: policy_extensions,
-            schemas: contracts.extensions,
-        }),
+        package: Arc::new(package),
         selected: None,
         as_declared: None,
         damage: Arc::default(),

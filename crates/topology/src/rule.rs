@@ -2,6 +2,8 @@
 //!
 //! Rules are declared beside their checks; `explain` collects them.
 
+use schema::compatibility::Effect;
+
 use crate::diagnostic::{Diagnostic, Severity};
 
 /// The explanation of one code.
@@ -50,10 +52,20 @@ pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
 /// The code for a change to the generated API that needs a new major version.
 pub(crate) const BREAKING_CHANGE: &str = "package::breaking-change";
 
-/// Whether `allow` can suppress a finding.
+/// The compatibility rules that are reported as findings, each with its severity. Their names are their codes.
+pub(crate) fn schema_codes() -> impl Iterator<Item = (&'static str, Severity)> {
+    schema::compatibility::rules().filter_map(|rule| match rule.effect {
+        Effect::Safe => None,
+        Effect::Risky => Some((rule.name, Severity::Warning)),
+        Effect::Breaking => Some((rule.name, Severity::Error)),
+    })
+}
+
+/// Whether `allow` can suppress a finding, and `lints` can set its level.
 ///
 /// Only four errors can be suppressed. They are harmless if the topic is empty, the state is rebuilt or no caller is
-/// affected, and lint cannot tell whether that is the case.
+/// affected, and lint cannot tell whether that is the case. A policy sets the severity of its own violations.
 pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
-    severity != Severity::Error || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS, BREAKING_CHANGE].contains(&code)
+    let is_harmless = || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS, BREAKING_CHANGE].contains(&code);
+    code != POLICY_VIOLATION && (severity != Severity::Error || is_harmless())
 }

@@ -25,7 +25,6 @@ pub mod record;
 mod shared_keys;
 
 pub use allocate::TypePath;
-pub(crate) use allocate::is_in_prelude;
 pub(crate) use locked::checked_types;
 pub use shape::{NullPlace, Part, RustField, RustType, Union, UnionId, Variant};
 
@@ -34,30 +33,23 @@ use std::collections::BTreeMap;
 use schema::avro::{Schemas, TypeId};
 use traits::Traits;
 
-use crate::ir::Topology;
+use crate::internal::ir::Topology;
 use crate::name::ServiceName;
 
-/// For the crates of this workspace. It may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::ir::name_lock::NameKey;
-    pub use crate::rust::allocate::is_in_prelude;
-    pub use crate::rust::json::logical::{logical_type, logical_types};
-    pub use crate::rust::locked::{
-        LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording,
-    };
-    use crate::rust::{RustTypes, Topology, TypePath};
+pub use crate::internal::ir::name_lock::NameKey;
+pub use allocate::is_in_prelude;
+pub use json::logical::{logical_type, logical_types};
+pub use locked::{LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording};
 
-    /// As [`RustTypes::new`], with the names of the lock file.
-    pub fn locked_types(topology: &Topology) -> RustTypes {
-        RustTypes::named(&topology.avro, Some(topology))
-    }
+/// As [`RustTypes::new`], with the names of the lock file.
+pub fn locked_types(topology: &Topology) -> RustTypes {
+    RustTypes::named(&topology.avro, Some(topology))
+}
 
-    /// The paths of all types and unions.
-    pub fn paths_mut(types: &mut RustTypes) -> impl Iterator<Item = &mut TypePath> {
-        let unions = types.unions.iter_mut().flat_map(|union| [&mut union.path].into_iter().chain(&mut union.former));
-        types.paths.values_mut().chain(unions)
-    }
+/// The paths of all types and unions.
+pub fn paths_mut(types: &mut RustTypes) -> impl Iterator<Item = &mut TypePath> {
+    let unions = types.unions.iter_mut().flat_map(|union| [&mut union.path].into_iter().chain(&mut union.former));
+    types.paths.values_mut().chain(unions)
 }
 
 /// The type name of an aggregate in its generated crate. It avoids the names that the crate already uses, such as the

@@ -42,7 +42,7 @@ pub struct Location {
 }
 
 /// A value with its source location. A default value has the location of the declaration that it belongs to.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Spanned<T> {
     /// The value.
     pub value: T,

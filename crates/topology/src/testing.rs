@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::io;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::load::{Loaded, load};
+use crate::internal::load::{Loaded, load};
 use crate::source::{Location, Sources};
 
 /// The manifest of the example project.

@@ -86,8 +86,8 @@ impl Terminal {
         let path = block.introduction.rsplit('`').nth(1).expect("the introduction names a file");
         if path == "topology.yaml" {
             // The repository's runtime is already compiled, and a vendored one is not.
-            let runtime = format!("version: 1\nruntime: {{ path: '{}' }}\n", repository().display());
-            project::edit(&self.directory.join(path), "version: 1\n", &runtime);
+            let runtime = format!("version: 2\nruntime: {{ path: '{}' }}\n", repository().display());
+            project::edit(&self.directory.join(path), "version: 2\n", &runtime);
         } else {
             let example = fs::read_to_string(repository().join("examples/fraud").join(path));
             assert_eq!(example.ok().as_ref(), Some(&block.text), "{} differs from the example", block.location);

@@ -93,7 +93,7 @@ pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
     let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md"))
         .expect("the manual has the page");
     let listed =
-        page.split("version: 1\n").nth(1).and_then(|rest| rest.split("```").next()).expect("the page has a manifest");
+        page.split("version: 2\n").nth(1).and_then(|rest| rest.split("```").next()).expect("the page has a manifest");
     let pipeline = Manifest::new("pipeline", listeners, &listed.replace("ci-plan", "alice").replace("ci-apply", "bob"));
     pipeline.expect("admin", "apply --yes", 0, &[]);
 

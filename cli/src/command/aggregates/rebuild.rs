@@ -1,6 +1,6 @@
 //! `aggregates rebuild`: rebuilds the state of every aggregate from its events.
 
-use operate::aggregates;
+use operate::internal::aggregates;
 use operate::pause::ChangeOptions;
 
 use crate::args::AggregatesRebuildArgs;

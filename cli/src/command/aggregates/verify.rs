@@ -1,6 +1,6 @@
 //! `aggregates verify`: compares the stored state of every aggregate with the state that its events produce.
 
-use operate::aggregates::{self, AggregateDiff, ReplayTotals, VerifyReport};
+use operate::internal::aggregates::{self, AggregateDiff, ReplayTotals, VerifyReport};
 use serde_json::json;
 
 use crate::args::{AggregatesVerifyArgs, Format};

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use launch::background::{self, Record};
 use launch::folder::Project as StateFolder;
 use launch::state::State;
-use operate::local::failed;
+use operate::internal::processes::failed;
 use worktree::Files;
 
 use crate::args::DataDirArgs;

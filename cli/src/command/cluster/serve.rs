@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use broker::{Builder, Cluster, Recovery, Started, Truncated};
 use launch::background::Record;
 use launch::ports;
-use operate::local::failed;
+use operate::internal::processes::failed;
 use tracing_subscriber::EnvFilter;
 
 use super::data_dir;

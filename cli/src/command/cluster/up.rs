@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use launch::background::{self, Record};
 use operate::internal::local::cluster::current_executable;
-use operate::local::failed;
+use operate::internal::processes::failed;
 use provision::Connection;
 
 use super::data_dir;

@@ -4,11 +4,11 @@ use std::sync::{Mutex, PoisonError};
 
 use console::messages::{ProducePreview, ProduceRequest};
 use console::{Action, Actor, ConnectorAction};
-use operate::connectors::{ConnectorChange, ConnectorOperation};
 use operate::event::{Event, Observer};
+use operate::internal::connectors::{ConnectorChange, ConnectorOperation};
 use operate::internal::console::{Mode, invalid, parse};
-use operate::monitor;
-use operate::replicas::ReplicaOperation;
+use operate::internal::monitor;
+use operate::internal::replicas::ReplicaOperation;
 use serde_json::Value;
 
 use super::adapter::{Adapter, as_text};

@@ -3,22 +3,24 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use console::internal::system::System;
 use console::messages::{DlqErrors, DlqQuery};
 use console::omission::Omission;
 use console::search::{SearchReport, SearchRequest, TailUpdate};
 use console::system::{EntityHistory, InstanceScrape};
 use console::{
-    AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject,
-    System, Told, Versions, Wanted,
+    AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject, Told,
+    Versions, Wanted,
 };
-use operate::connectors::{self, ConnectorOffset, ConnectorSummary};
+use operate::internal::connectors::{self, ConnectorOffset, ConnectorSummary};
 use operate::internal::console::{Backend, Comparison};
-use operate::monitor;
+use operate::internal::monitor;
+use provision::internal::Observed;
 use provision::observed::{EffectiveSetting, ObservedAccess, ObservedTopic};
 use provision::runs::Runs;
-use provision::{ClusterLiveness, Drift, Layout, Observed, Plan};
+use provision::{ClusterLiveness, Drift, Layout, Plan};
 use serde_json::Value;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::muted_groups;
 use crate::args::Endpoints;
@@ -36,7 +38,7 @@ pub(super) struct Adapter {
 
 impl System for Adapter {
     fn topology(&self) -> Option<Arc<Topology>> {
-        self.backend.loaded().context.topology.clone()
+        self.backend.loaded().context.topology.as_deref().map(topology::internal::unshare).cloned()
     }
 
     fn place(&self) -> String {
@@ -79,10 +81,17 @@ impl System for Adapter {
         }
     }
 
-    fn compare(&self) -> Result<console::Comparison, String> {
+    fn compare(&self) -> Result<console::internal::system::Comparison, String> {
         let Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers } =
             as_text(self.backend.compare())?;
-        Ok(console::Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers })
+        Ok(console::internal::system::Comparison {
+            desired,
+            observed,
+            plan,
+            registry_problem,
+            manifest_problem,
+            controllers,
+        })
     }
 
     fn plan(&self) -> Result<Plan, String> {

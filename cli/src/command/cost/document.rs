@@ -1,9 +1,9 @@
 //! Formats estimates as one JSON document. Fields are only added; removing one requires a new `format_version`.
 
 use serde_json::{Map, Value, json};
-use topology::Topology;
 use topology::cost::load::Assumption;
 use topology::cost::{Amount, Change, Estimate, Line, Load, Part};
+use topology::internal::ir::Topology;
 
 use super::{CostReport, Estimator, text};
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use topology::Topology;
 use topology::cost::load::Assumption;
 use topology::cost::price::ITEMS;
 use topology::cost::{Amount, Bottleneck, Change, Estimate, Limit, Line, Load, Part, Prices};
+use topology::internal::ir::Topology;
 
 use super::{Baseline, CostReport, Estimator};
 use crate::humanize::grouped;

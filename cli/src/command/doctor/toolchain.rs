@@ -8,8 +8,7 @@ use launch::java::{Java, Places};
 use launch::proc::identity::RunId;
 use provision::doctor::Check;
 use tokio::process::Command;
-use topology::Topology;
-use topology::ir::{Cluster, ConnectProvider, Environment, Language};
+use topology::internal::ir::{Cluster, ConnectProvider, Environment, Language, Topology};
 
 use crate::toolchain;
 
@@ -28,7 +27,7 @@ pub(super) async fn check(topology: &Topology, environment: &Environment, root: 
         checks.push(cargo(root).await);
         checks.push(found("C compiler", first_line(&compiler, root).await, "install one (Debian: build-essential)"));
         checks.push(found("make", first_line(&["make", "--version"], root).await, "install it (Debian: make)"));
-        if topology.environments.iter().any(codegen::services::needs_tls) {
+        if topology.environments.iter().any(codegen::internal::services::needs_tls) {
             let version =
                 std::env::var("OPENSSL_DIR")
                     .ok()

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use export::{Exported, File, kubernetes};
+use export::internal::kubernetes;
+use export::{Exported, File};
 use worktree::Files;
 
 use super::{existing, own_resources};

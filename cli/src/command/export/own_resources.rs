@@ -6,7 +6,8 @@
 
 use std::path::Path;
 
-use export::{Exported, File, kubernetes};
+use export::internal::kubernetes;
+use export::{Exported, File};
 use serde_json::{Value, json};
 use topology::yaml;
 use worktree::Files;

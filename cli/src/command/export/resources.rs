@@ -1,11 +1,11 @@
 //! Converts the desired state of an environment into the input of the exports.
 
 use export::resources::{Resources, SubjectSpec, TopicSpec};
-use provision::desired::{Desired, DesiredSubject, Partitioning};
+use provision::desired::{DesiredSubject, Partitioning};
+use provision::internal::Desired;
 use provision::registry::{NewSchema, SchemaReference};
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::{Cluster, Environment, Topic};
+use topology::internal::ir::{Cluster, Environment, Topic, Topology};
 
 /// The topics and subjects that `apply` would create.
 pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {

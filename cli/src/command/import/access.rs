@@ -1,8 +1,8 @@
 //! Collects the ACLs, users and quotas of a cluster for a manifest.
 
 use provision::observed::{ObservedAccess, ObservedClients, Reply};
-use topology::access::Acl;
 use topology::import::{Details, FoundAccess};
+use topology::internal::access::Acl;
 
 use crate::terminal::Terminal;
 

@@ -12,12 +12,11 @@ use worktree::Files;
 use super::siblings;
 use crate::args::{Format, ImportProjectArgs};
 use crate::command::Scope;
-use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::read_file;
-use crate::scaffold;
 use crate::terminal::Terminal;
+use crate::{disk, scaffold};
 
 const MANIFEST: &str = "topology.yaml";
 
@@ -128,8 +127,8 @@ fn check(converted: &Converted, terminal: Terminal) -> bool {
         let text = converted.files.get(path).map(|text| text.clone().into_bytes());
         text.ok_or_else(|| std::io::ErrorKind::NotFound.into())
     };
-    let loaded = topology::load(MANIFEST, read(MANIFEST).unwrap_or_default(), &read);
-    let findings = topology::check(&loaded);
+    let loaded = topology::internal::load::load(MANIFEST, read(MANIFEST).unwrap_or_default(), &read);
+    let findings = topology::internal::check(&loaded);
     terminal.findings(&loaded.sources, &findings);
     findings.iter().any(|finding| finding.severity == Severity::Error)
 }

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use operate::internal::backfill::Backfill;
 use operate::internal::migrate::MigrationReport;
+use operate::internal::rebuild::TopicReport;
 use operate::internal::remedy::Confirmation;
-use operate::rebuild::TopicReport;
 use provision::Plan;
-use topology::Topology;
-use topology::compatibility::internal::BackfillScope;
-use topology::ir::Service;
+use topology::internal::compatibility::BackfillScope;
+use topology::internal::ir::{Service, Topology};
 
 use crate::args::MigrateArgs;
 use crate::executables::Executables;

@@ -2,9 +2,9 @@
 
 use operate::internal::invocation::invocation;
 use operate::internal::migrate::changes_paths;
-use operate::internal::plan::{self, PlanInputs};
-use operate::plan::{PlanReport, PlanRequest};
-use provision::{Connection, Desired, Parallelism, Plan, Purpose};
+use operate::internal::plan::{self, PlanInputs, PlanReport, PlanRequest};
+use provision::internal::Desired;
+use provision::{Connection, Parallelism, Plan, Purpose};
 
 use crate::execution::{self, PlannedRun};
 use crate::failure::Failure;

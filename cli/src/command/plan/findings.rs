@@ -1,12 +1,13 @@
 //! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
 
 use operate::internal::plan;
+use provision::internal::{Desired, Observed};
 use provision::render::Findings;
-use provision::{Desired, Observed};
-use topology::compatibility::{Comparison, Promise};
+use topology::internal::compatibility::{Comparison, Promise};
+use topology::internal::ir::Topology;
 use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, Severity, Topology};
+use topology::{Diagnostic, Severity};
 
 use crate::args::{PlanArgs, PlanFormat};
 use crate::baseline;
@@ -39,7 +40,7 @@ impl<'p> PlanFindings<'p> {
             None => Comparison::default(),
         };
         let invalid_tests = match project.topology.as_ref().filter(|_| args.format == PlanFormat::Markdown) {
-            Some(topology) => operate::testing::validate(&topology.with_environment(None))?,
+            Some(topology) => operate::internal::testing::validate(&topology.with_environment(None))?,
             None => Vec::new(),
         };
         Ok(Self { project, args, sources, since_revision, allowed, since_registered: Vec::new(), invalid_tests })

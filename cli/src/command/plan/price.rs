@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use provision::Observed;
-use topology::Topology;
+use provision::internal::Observed;
 use topology::cost::{self, Amount, Load, Prices, Provider};
+use topology::internal::ir::{Replicas, Topology};
 use topology::name::TopicName;
 use topology::source::Spanned;
 
@@ -13,7 +13,7 @@ use crate::humanize::grouped;
 /// The cost line of a plan; `None` if no topic declares `traffic`. The provider is that of the manifest's budget, or
 /// the cheapest whose prices are all known.
 pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
-    let wanted = with_actual_replicas(Load::of(topology), topology, observed);
+    let wanted = with_actual_replicas(topology.cost_load(), topology, observed);
     if wanted.is_idle() {
         return None;
     }
@@ -65,13 +65,14 @@ fn current_load(topology: &Topology, observed: &Observed) -> Load {
     for topic in &mut topology.topics {
         let Some(found) = observed.topics.get(topic.name.as_str()) else { continue };
         topic.partitions.value = found.partitions.try_into().unwrap_or(topic.partitions.value);
-        topic.replication_factor.value = found.replication_factor.try_into().unwrap_or(topic.replication_factor.value);
+        topic.replication_factor.value =
+            found.replication_factor.try_into().map_or(topic.replication_factor.value, Replicas::Count);
         let location = topic.declared;
         topic.config =
             found.config.iter().map(|(key, value)| (key.clone(), Spanned { value: value.clone(), location })).collect();
         topic.tombstones = topic.config.get("cleanup.policy").is_some_and(|policy| policy.value.contains("compact"));
     }
-    let mut load = Load::of(&topology);
+    let mut load = topology.cost_load();
     load.topics.retain(|topic| observed.topics.contains_key(&topic.name));
     load
 }

@@ -7,12 +7,12 @@ mod registered;
 use schema::compatibility::{Level, Older, Policy, check};
 use schema::{Document, Strictness};
 use serde_json::json;
-use topology::compatibility::{
+use topology::internal::compatibility::{
     Audience, FEWER_PARTITIONS, NO_LONGER_DEPLOYED, PREFIX_CHANGED, Promise, RENAMED_WITHOUT_WAS, SHORTER_RETENTION,
     Texts, findings,
 };
 use topology::source::Sources;
-use topology::{Diagnostic, POLICY_VIOLATION, Severity};
+use topology::{Diagnostic, Severity};
 
 use super::source::{self, LoadedSchema};
 use crate::args::{CheckAgainst, LintFormat, SchemaCheckArgs};
@@ -34,7 +34,7 @@ pub(crate) fn run(args: &SchemaCheckArgs, scope: &Scope) -> Result<ExitStatus, F
         return Err(Failure::usage("`--subject` cannot be used here")
             .help("it applies only to a single file with `--against registry`"));
     }
-    let checked = match (&args.against, args.schemas.as_slice()) {
+    let mut checked = match (&args.against, args.schemas.as_slice()) {
         (None, [old, new]) => files(old, new, args)?,
         (Some(CheckAgainst::Git(revision)), [file]) => files(&format!("git:{revision}:{file}"), file, args)?,
         (Some(CheckAgainst::Git(revision)), []) => project_against(revision, args, scope)?,
@@ -48,6 +48,7 @@ pub(crate) fn run(args: &SchemaCheckArgs, scope: &Scope) -> Result<ExitStatus, F
             return Err(Failure::usage("`--against` replaces the old schema; pass only the new one"));
         }
     };
+    args.warnings.apply(&mut checked.diagnostics);
     Ok(show(&checked, args.format, scope))
 }
 
@@ -104,7 +105,7 @@ fn compared(
 /// errors.
 fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
     let mut project = scope.global.project()?;
-    project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);
+    project.diagnostics = project.fatal_errors().cloned().collect();
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
     baseline::add_findings(&mut project, revision, promise)?;
     let of_topics = [FEWER_PARTITIONS, SHORTER_RETENTION, RENAMED_WITHOUT_WAS, PREFIX_CHANGED, NO_LONGER_DEPLOYED];

@@ -8,7 +8,7 @@ use operate::internal::project::check_paths;
 use operate::internal::{connect, import};
 use provision::connection::Timeouts;
 use schema::suggest::nearest;
-use topology::editor;
+use topology::internal::editor;
 use topology::pull::internal::{Declarations, LocalEdits, PullError, Pulled, Targets, pull};
 use worktree::Files;
 
@@ -18,8 +18,7 @@ use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
-use crate::project::OnDisk;
-use crate::project::Project;
+use crate::project::{OnDisk, Project};
 
 pub(super) fn run(args: &SchemaPullArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;

@@ -1,7 +1,7 @@
 //! `topic elect`, `topic reassign` and `topic reassignments`: leader elections and partition reassignments.
 
 use operate::internal::plan;
-use operate::replicas::{self, ReplicaOperation};
+use operate::internal::replicas::{self, ReplicaOperation};
 use provision::render::ids;
 
 use crate::args::{ElectArgs, ExecutionArgs, Format, ReassignArgs, ReassignmentsArgs};
@@ -59,7 +59,12 @@ impl Request {
         let Self { operation, topics, dry_run, execution } = self;
         let Session { context, target, .. } = Session::open(scope, &execution.endpoints)?;
         let topics = topics.iter().map(|name| context.topic_named(name)).collect();
-        let plan = operation.plan_for(context.topology.as_deref(), &context.connection, &topics)?;
+        let plan = operate::internal::replicas::plan_for(
+            &operation,
+            operate::internal::context::manifest_of(&context),
+            &context.connection,
+            &topics,
+        )?;
         if plan.is_empty() && execution.format == Format::Human {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));

@@ -3,13 +3,12 @@
 use std::borrow::Cow;
 use std::ops::ControlFlow;
 
-use operate::monitor::{Isolation, Omission, OmissionReason};
+use operate::internal::monitor::{Isolation, Omission, OmissionReason};
 use operate::topic::{ScanEvent, ScanProgress, TopicScan};
 use records::Point;
 use records::internal::{Deserializers, FORBIDDEN_NULL};
 use serde_json::Value;
-use topology::Topology;
-use topology::ir::{Payload, Service};
+use topology::internal::ir::{Payload, Service, Topology};
 
 use crate::args::{Format, IsolationLevel, TailArgs};
 use crate::command::Scope;
@@ -26,9 +25,12 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let topic = context.topic_named(&args.topic);
     let chosen =
         Deserializers { key: args.key_deserializer, value: args.value_deserializer, headers: args.header_deserializer };
-    let is_declared = context.declared(&topic).is_some() && chosen == Deserializers::default();
+    let is_declared = operate::internal::context::manifest_of(&context)
+        .is_some_and(|topology| topology.topics.iter().any(|it| it.name.as_str() == topic))
+        && chosen == Deserializers::default();
     let formats = if is_declared { Formats::Implied } else { Formats::Labelled };
-    let allows_null_key = context.topology().is_some_and(|topology| has_opaque_keys(topology, &topic));
+    let allows_null_key =
+        operate::internal::context::manifest_of(&context).is_some_and(|topology| has_opaque_keys(topology, &topic));
     let isolation = match args.isolation_level {
         IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
         IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,

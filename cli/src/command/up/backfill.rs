@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 
 use codec::internal::dropped::DroppedStages;
 use launch::proc::identity::RunId;
-use operate::context::ClusterContext;
 use operate::event::{Event, Observer};
 use operate::internal::backfill::{Backfill, missing_history, stages_from_now};
+use operate::internal::context::ClusterContext;
 use operate::internal::migrate::ProcessorMigration;
+use operate::internal::program::ServiceProgram;
+use operate::internal::rebuild::RebuildReport;
 use operate::internal::remedy::Confirmation;
 use operate::pause::ChangeOptions;
-use operate::program::ServiceProgram;
-use operate::rebuild::RebuildReport;
 use provision::Plan;
-use topology::compatibility::internal::BackfillScope;
-use topology::ir::Service;
+use topology::internal::compatibility::BackfillScope;
+use topology::internal::ir::Service;
 
 use super::{Job, Planned};
 use crate::cargo::Profile;

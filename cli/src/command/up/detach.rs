@@ -13,7 +13,7 @@ use launch::state::{Phase, ProcessRecord};
 use launch::{Kind, background};
 use operate::internal::local::cluster::current_executable;
 use operate::internal::local::running;
-use operate::local::failed;
+use operate::internal::processes::failed;
 
 use super::startup::Startup;
 use super::{Job, update};

@@ -3,14 +3,13 @@
 use codec::flow_record::CHANGELOG_SUFFIX;
 use launch::ProcessSpec;
 use launch::proc::identity::RunId;
-use operate::context::ClusterContext;
+use operate::internal::context::ClusterContext;
 use operate::internal::migrate::{self, PathMigration, ProcessorMigration};
-use operate::internal::plan::for_migration;
-use operate::plan::PlanRequest;
-use operate::program::ServiceProgram;
+use operate::internal::plan::{PlanRequest, for_migration};
+use operate::internal::program::ServiceProgram;
 use provision::Plan;
 use provision::plan::{Change, Notice};
-use topology::ir::{Cluster, Service};
+use topology::internal::ir::{Cluster, Service};
 
 use super::{Job, Planned};
 use crate::cargo::Profile;

@@ -9,9 +9,9 @@ use launch::run::Run;
 use launch::supervisor::{Others, Settings, Supervisor, Urgency};
 use operate::internal::local::cluster::{self, Infrastructure};
 use operate::internal::local::{Endpoints, REGISTRY, console, worker};
+use operate::internal::processes::failed;
 use operate::internal::savepoint::stop_at_savepoints;
-use operate::local::failed;
-use topology::ir::Cluster;
+use topology::internal::ir::Cluster;
 
 use super::Job;
 use super::startup::Startup;

@@ -10,7 +10,7 @@ use launch::supervisor::{Action, Others};
 use launch::{Kind, ProcessSpec};
 use operate::internal::local::{Endpoints, running};
 use operate::internal::plan;
-use operate::local::failed;
+use operate::internal::processes::failed;
 
 use super::Job;
 use crate::exit::ExitStatus;

@@ -8,7 +8,7 @@ use launch::{Kind, ProcessSpec};
 use operate::internal::local::Endpoints;
 use operate::internal::local::worker::{LocalWorker, PROCESS};
 use provision::Plan;
-use provision::desired::ConnectorRules;
+use provision::internal::ConnectorRules;
 use provision::plan::Change;
 
 use super::Job;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use codegen::project::internal::{OLDEST_PYTHON, PYTHON_VERSION_FILE, minor_python_version};
+use codegen::internal::project::{OLDEST_PYTHON, PYTHON_VERSION_FILE, minor_python_version};
 use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use worktree::Files;

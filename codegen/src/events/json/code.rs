@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::rust::ident::allocate;
-use topology::rust::json::{Definition, DefinitionId, Field, Kind, Shape, camel_case};
+use topology::internal::rust::ident::allocate;
+use topology::internal::rust::json::{Definition, DefinitionId, Field, Kind, Shape, camel_case};
 
 use super::logical::{self, Slot};
 use super::{CallerPaths, Json};
-use crate::events::equality::{self, Contents};
-use crate::events::source::ident;
-use crate::events::wrapper::Wrapper;
-use crate::events::{doc, symbols};
+use crate::internal::events::equality::{self, Contents};
+use crate::internal::events::source::ident;
+use crate::internal::events::wrapper::Wrapper;
+use crate::internal::events::{doc, symbols};
 
 impl Json {
     pub(super) fn module(&self, module: &str) -> syn::File {

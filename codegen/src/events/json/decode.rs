@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::internal::LogicalType;
-use topology::rust::ident::allocate;
-use topology::rust::json::{DefinitionId, Field, Kind, Shape};
+use topology::internal::rust::ident::allocate;
+use topology::internal::rust::json::{DefinitionId, Field, Kind, Shape};
 
 use super::Json;
-use crate::events::source::ident;
+use crate::internal::events::source::ident;
 use crate::render::HEADER;
 
 /// The files of the module `reading`: path suffixes and contents.

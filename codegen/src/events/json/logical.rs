@@ -3,12 +3,12 @@
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::internal::LogicalType;
-use topology::rust::internal::logical_type;
-use topology::rust::json::{Definition, DefinitionId};
+use topology::internal::rust::json::{Definition, DefinitionId};
+use topology::internal::rust::logical_type;
 
 use super::Json;
-use crate::events::source::ident;
-use crate::events::value::codec_name;
+use crate::internal::events::source::ident;
+use crate::internal::events::value::codec_name;
 
 /// The position of a shape: a property, the additional properties, a branch, or the content of a wrapper.
 #[derive(Clone, Copy)]

@@ -7,12 +7,11 @@ use std::collections::BTreeMap;
 
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
-use topology::Topology;
-use topology::ir::{Mapping, Operation, Payload, Processor, SchemaId, Stage};
-use topology::rust::json::{DefinitionId, JsonTypes, Kind};
+use topology::internal::ir::{Mapping, Operation, Payload, Processor, SchemaId, Stage, Topology};
+use topology::internal::rust::json::{DefinitionId, JsonTypes, Kind};
 
 use super::{CallerPaths, Json};
-use crate::events::source::ident;
+use crate::internal::events::source::ident;
 
 /// Each key type that is an alias, with the type that it stands for.
 pub(super) fn aliases(topology: &Topology, types: &JsonTypes) -> BTreeMap<DefinitionId, DefinitionId> {

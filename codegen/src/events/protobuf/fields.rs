@@ -3,10 +3,10 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{Fields, GenericArgument, Item, ItemMod, PathArguments, Type};
-use topology::ir::SchemaId;
+use topology::internal::ir::SchemaId;
 
 use super::Protobuf;
-use crate::events::source::ident;
+use crate::internal::events::source::ident;
 
 /// Types that need no path.
 const PRIMITIVES: [&str; 9] = ["bool", "f32", "f64", "i32", "i64", "u32", "u64", "u8", "str"];

@@ -9,7 +9,7 @@ use quote::{ToTokens, quote};
 use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Type, parse_quote};
 
 use super::names::NamedField;
-use crate::events::source::ident;
+use crate::internal::events::source::ident;
 
 /// The inputs for generating Serde support for all packages.
 pub(super) struct SerdeSupport<'a> {

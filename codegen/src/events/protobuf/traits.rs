@@ -7,7 +7,7 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
 use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Path, Type, parse_quote};
 
-use crate::events::equality::{self, Contents};
+use crate::internal::events::equality::{self, Contents};
 
 /// The `prost-types` messages that already implement `Eq` and `Hash`.
 const EXACT: [&str; 4] = ["Any", "Duration", "FieldMask", "Timestamp"];

@@ -6,7 +6,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
 
-use crate::events::source::ident;
+use crate::internal::events::source::ident;
 
 /// Generates the module that implements `Form` for these `prost-types` messages.
 pub(super) fn module(messages: &BTreeSet<String>) -> syn::File {

@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::avro::{Field, TypeId};
-use topology::rust::RustType;
+use topology::internal::rust::RustType;
 
 use super::super::doc;
 use super::super::fields::{self, Target};

@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::rust::{RustType, UnionId};
+use topology::internal::rust::{RustType, UnionId};
 
 use super::super::source::{Scope, ident};
 use super::super::union::{decode_body, former_name};

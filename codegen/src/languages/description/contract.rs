@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use schema::Format;
-use topology::Topology;
-use topology::ir::{SchemaId, SchemaKind, SubjectReference, subject_relative_to};
+use topology::internal::ir::{SchemaId, SchemaKind, SubjectReference, Topology, subject_relative_to};
 use topology::source::FileId;
 
 /// Stands for the prefix of the environment, which a service knows only when it runs.

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 
 use prost_types::FileDescriptorProto;
 use schema::protobuf::well_known_text;
-use topology::Topology;
-use topology::ir::{SchemaFile, SchemaId};
+use topology::internal::ir::{SchemaFile, SchemaId, Topology};
 
 use crate::proto_set::{Placement, ProtoSet, STANDARD_PACKAGE, declared_package};
 

@@ -3,10 +3,9 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use topology::Topology;
-use topology::ir::{self, FailureRole, Guarantee, OnError, ServiceKind, Setting, Start};
+use topology::internal::ir::{self, FailureRole, Guarantee, OnError, ServiceKind, Setting, Start};
 
-use crate::languages::layout;
+use crate::internal::languages::layout;
 
 /// A producer or a consumer.
 #[derive(Clone, Debug)]
@@ -44,6 +43,8 @@ pub struct Consuming<'t> {
     pub dead_letters: Option<String>,
     /// The maximum number of records in a handler call, if the handler takes a list.
     pub batch: Option<NonZeroU32>,
+    /// How long a batch that is not full waits for more records.
+    pub batch_wait: Option<Duration>,
     /// The timeout of a handler.
     pub deadline: Option<Duration>,
     /// The number of records that an instance handles at once.
@@ -51,11 +52,6 @@ pub struct Consuming<'t> {
 }
 
 impl<'t> Service<'t> {
-    /// How long a batch waits for more records. [`Consuming`] is released, and has no field for it.
-    pub(crate) fn batch_wait(&self, topology: &Topology) -> Option<Duration> {
-        topology.batch_wait(topology.services.iter().find(|service| service.name.as_str() == self.name)?)
-    }
-
     pub(super) fn new(service: &'t ir::Service) -> Self {
         let consumer = match &service.kind {
             ServiceKind::Consumer(consumer) => Some(Consuming::new(consumer)),
@@ -91,6 +87,7 @@ impl<'t> Consuming<'t> {
             retry_topics,
             dead_letters,
             batch: consumer.batch,
+            batch_wait: consumer.batch_wait,
             deadline: consumer.deadline,
             concurrency: consumer.concurrency,
         }

@@ -1,9 +1,9 @@
 //! The binding of a topic: its name, and how its keys and values are encoded.
 
-use topology::Topology;
-use topology::ir::{Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic};
+use topology::internal::ir::{Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic, Topology};
 
 use super::contract::Contract;
+use super::plain_json;
 use super::protobuf::Files;
 use super::types::{DefinitionId, Types};
 
@@ -49,6 +49,8 @@ pub struct Binding<'t> {
     pub tombstones: bool,
     /// Its `max.message.bytes`, if the manifest sets it.
     pub max_message_bytes: Option<u32>,
+    /// The version of the key subject whose id its keys have, if the manifest sets it.
+    pub key_version: Option<u32>,
 }
 
 /// The encoding of keys or values.
@@ -64,6 +66,11 @@ pub enum Codec {
     Int,
     /// 64 bits, big endian.
     Long,
+    /// JSON without a schema id.
+    PlainJson {
+        /// An index into [`Description::schemas`](super::Description::schemas).
+        schema: usize,
+    },
     /// The Schema Registry wire format.
     Registered {
         /// How the subjects are named.
@@ -102,12 +109,13 @@ impl<'t> Binding<'t> {
             value: codec(topology, topic, Side::Value, schemas),
             tombstones: topic.tombstones,
             max_message_bytes: topic.config.get("max.message.bytes").and_then(|bytes| bytes.value.parse().ok()),
+            key_version: topic.key_version(),
         }
     }
 }
 
 /// Schemas without a root are omitted, so the position can be lower than the id.
-pub(super) fn position(topology: &Topology, id: SchemaId, schemas: &[Schema<'_>]) -> Option<usize> {
+fn position(topology: &Topology, id: SchemaId, schemas: &[Schema<'_>]) -> Option<usize> {
     schemas.iter().take(id.index() + 1).rposition(|it| it.name == topology[id].name.as_str())
 }
 
@@ -118,8 +126,12 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         Payload::String => Codec::String,
         Payload::Int => Codec::Int,
         Payload::Long => Codec::Long,
-        // `Codec` is released, so `plain_json` has the schema.
-        Payload::Schema(_) if topology.is_unframed(topic, side) => Codec::String,
+        Payload::Schema(id) if topic.is_unframed(side) => {
+            let is_typed = side == Side::Key || plain_json::is_typed(topology, topic);
+            position(topology, id, schemas)
+                .filter(|_| is_typed)
+                .map_or(Codec::String, |schema| Codec::PlainJson { schema })
+        }
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();
             for id in topology.schemas_of(payload) {

@@ -9,10 +9,9 @@ use schema::Format;
 use schema::avro::{self, FixedLogical, Logical, NamedKind};
 use schema::internal::LogicalType;
 use schema::json::Json;
-use topology::Topology;
-use topology::ir::{SchemaId, SchemaKind};
-use topology::rust::internal::logical_type;
-use topology::rust::json::{self, JsonTypes, Shape};
+use topology::internal::ir::{SchemaId, SchemaKind, Topology};
+use topology::internal::rust::json::{self, Shape};
+use topology::internal::rust::logical_type;
 
 /// An index into [`Description::definitions`](super::Description::definitions).
 pub type DefinitionId = usize;
@@ -143,7 +142,7 @@ type AvroIds = BTreeMap<avro::TypeId, DefinitionId>;
 impl<'t> Types<'t> {
     pub(super) fn new(topology: &'t Topology) -> Self {
         let ids: AvroIds = topology.avro.iter().map(|(id, _)| id).zip(0..).collect();
-        let json = JsonTypes::new(topology);
+        let json = topology.json_types();
         let of_avro = topology.avro.iter().map(|(_, named)| avro_definition(named, &ids));
         let of_avro = of_avro.zip(topology.avro.iter()).map(|(definition, (id, _))| match topology.avro.wrapped(id) {
             Some(root) => Definition { kind: Kind::Alias(avro_type(root, &ids)), ..definition },
@@ -165,7 +164,7 @@ pub(crate) type JsonNotations = BTreeMap<(DefinitionId, usize), LogicalType>;
 
 pub(crate) fn json_notations(topology: &Topology) -> JsonNotations {
     let mut found = JsonNotations::new();
-    for (id, definition) in (topology.avro.iter().count()..).zip(JsonTypes::new(topology).definitions()) {
+    for (id, definition) in (topology.avro.iter().count()..).zip(topology.json_types().definitions()) {
         let parts = 0..definition.kind.shapes().count();
         found.extend(parts.filter_map(|part| Some(((id, part), logical_type(definition, part)?))));
     }

@@ -5,7 +5,7 @@ use schema::avro::{FixedLogical, Logical};
 use super::model::{Model, Record, Shape, Union};
 use super::records::RecordCodec;
 use super::syntax::{block, lines, list, literal};
-use crate::languages::description::Type;
+use crate::internal::languages::description::Type;
 
 const MILLIS: &str = "1_000";
 const MICROS: &str = "1_000_000";

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schema::Format;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::model::{Body, Class, Model, Shape, Union};
 use super::source::{Source, is_nullable, is_primitive, nullable};

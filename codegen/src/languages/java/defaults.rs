@@ -9,7 +9,7 @@ use schema::json::{Json, JsonKind};
 use super::model::{Body, Model, Shape};
 use super::syntax::{list, long_literal};
 use super::{avro, names};
-use crate::languages::description::Type;
+use crate::internal::languages::description::Type;
 
 /// Ends a default that contains itself, and the search among nested unions.
 const MAX_STEPS: u32 = 100_000;

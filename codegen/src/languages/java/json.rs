@@ -6,7 +6,7 @@ use super::avro::variable;
 use super::model::{Model, Record, Shape, Union};
 use super::records::RecordCodec;
 use super::syntax::{lines, list, literal};
-use crate::languages::description::Type;
+use crate::internal::languages::description::Type;
 
 /// No class and no field can have the name of this constant.
 const DECLARED: &str = "private static final Set<String> DECLARED_NAMES = Set.of({{names}});";

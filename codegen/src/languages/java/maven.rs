@@ -1,16 +1,15 @@
 //! Writes the POMs, with the versions that the run-time library is tested with.
 
 use sha2::{Digest, Sha256};
-use topology::Topology;
-use topology::ir::SchemaKind;
+use topology::internal::ir::{SchemaKind, Topology};
 
 use super::names::{default_package, stub_package};
 use super::syntax::lines;
 use super::{runtime, spring};
 use crate::file::File;
-use crate::languages::description::Service;
-use crate::languages::layout::JAVA_REACTOR;
-use crate::languages::template::fill;
+use crate::internal::languages::description::Service;
+use crate::internal::languages::layout::JAVA_REACTOR;
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 const RUNTIME: Artifact<'static> = Artifact::new("topology", "topology-runtime", runtime::VERSION);

@@ -3,13 +3,13 @@
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 use schema::internal::LogicalType;
-use topology::rust::internal::NameKey;
+use topology::internal::rust::NameKey;
 
 use super::names;
 use super::packages::{Claim, Packages, Role};
 use super::source::{nullable, reference};
 use super::syntax::javadoc;
-use crate::languages::description::{self, Definition, Description, JsonNotations, Kind, Type};
+use crate::internal::languages::description::{self, Definition, Description, JsonNotations, Kind, Type};
 
 /// The Java form of a value.
 #[derive(Clone, Debug)]

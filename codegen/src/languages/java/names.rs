@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use topology::internal::rust::ident::{allocate, snake_case, type_name, upper_camel_case};
 use topology::name::internal::JAVA_KEYWORDS;
-use topology::rust::ident::{allocate, snake_case, type_name, upper_camel_case};
 
 /// The methods that every record and its builder have.
 const METHODS: &str = "build builder clone components equals finalize getClass hashCode notify notifyAll toBuilder \

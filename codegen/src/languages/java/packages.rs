@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use topology::Topology;
-use topology::rust::internal::{NameKey, NameScope};
+use topology::internal::ir::Topology;
+use topology::internal::rust::{NameKey, NameScope};
 
 use super::SOURCES;
 use super::names::{default_package, free, segment};
 use super::source::with_header;
 use crate::file::File;
-use crate::languages::template::fill;
+use crate::internal::languages::template::fill;
 
 const PACKAGE_INFO: &str = "
     @NullMarked

@@ -8,15 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto};
-use topology::rust::internal::NameKey;
+use topology::internal::rust::NameKey;
 
 use super::names;
 use super::packages::{Claim, Packages, Role};
 use super::source::reference;
 use super::syntax::{block, lines, paragraphs};
 use crate::file::File;
-use crate::languages::description::ProtoFile;
-use crate::languages::template::fill;
+use crate::internal::languages::description::ProtoFile;
+use crate::internal::languages::template::fill;
 use crate::proto_set::declared_package;
 use crate::render::HEADER;
 

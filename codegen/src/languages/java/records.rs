@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schema::Format;
-use topology::rust::ident::allocate;
+use topology::internal::rust::ident::allocate;
 
 use super::classes::{codec, constructor, null_check};
 use super::model::{Class, Model, Record};

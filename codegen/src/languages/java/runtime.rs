@@ -1,11 +1,11 @@
 //! Provides the run-time library of `languages/java`, as a copy in a generated library or as a Maven project.
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::source::with_header;
 use super::{SOURCES, maven};
 use crate::file::File;
-use crate::languages::description::Description;
+use crate::internal::languages::description::Description;
 
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 

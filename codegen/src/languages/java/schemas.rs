@@ -1,14 +1,14 @@
 //! Generates the methods of the class `Schemas`, each of which connects a registered schema to its Java type.
 
 use schema::Format;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::model::Model;
 use super::protobuf::Protobuf;
 use super::source::reference;
 use super::syntax::{list, literal, long_literal};
 use super::{avro, names};
-use crate::languages::description::{Contract, Description, Root, Schema};
+use crate::internal::languages::description::{Contract, Description, Root, Schema};
 
 const METHOD: &str = "
     static SchemaType<{{java}}> {{method}}() {

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use topology::Topology;
-use topology::ir::{Setting, SettingKind, Start, Then};
+use topology::internal::ir::{Setting, SettingKind, Start, Then};
 
 use super::names;
 use super::packages::{Claim, Packages};
@@ -12,7 +11,7 @@ use super::source::{Source, reference};
 use super::syntax::{comment, javadoc, lines, list, literal, paragraphs, parameter_tag};
 use super::topics::{Topic, Topics};
 use crate::file::File;
-use crate::languages::description::{Codec, Consuming, Description, Service};
+use crate::internal::languages::description::{Codec, Consuming, Description, Service};
 
 const NESTED: [&str; 7] = ["AsyncProducer", "Connected", "Handler", "Output", "Producer", "Settings", "Source"];
 const CONSUMER_STUB: &str = "
@@ -37,7 +36,6 @@ struct Generator<'d> {
     service: &'d Service<'d>,
     /// All Java services, any of which may share a process with this one.
     services: &'d [Service<'d>],
-    batch_wait: Option<Duration>,
     class: String,
     topics: &'d [Topic<'d>],
 }
@@ -54,17 +52,11 @@ impl<'d> Services<'d> {
         classes.collect()
     }
 
-    pub(super) fn new(
-        topology: &Topology,
-        description: &'d Description<'d>,
-        classes: Vec<String>,
-        topics: &'d Topics<'d>,
-    ) -> Self {
+    pub(super) fn new(description: &'d Description<'d>, classes: Vec<String>, topics: &'d Topics<'d>) -> Self {
         let generator = |(service, class): (&'d Service<'d>, String)| Generator {
             topology: description.name,
             service,
             services: &description.services,
-            batch_wait: service.batch_wait(topology),
             class,
             topics: &topics.all,
         };
@@ -150,7 +142,7 @@ impl Generator<'_> {
         let retry_topics = consumer.retry_topics.iter();
         calls.extend(retry_topics.map(|(name, delay)| format!("retryTopic({}, {})", literal(name), duration(*delay))));
         calls.extend(consumer.dead_letters.as_ref().map(|name| format!("deadLetters({})", literal(name))));
-        calls.extend(self.batch_wait.map(|time| format!("batchWait({})", duration(time))));
+        calls.extend(consumer.batch_wait.map(|time| format!("batchWait({})", duration(time))));
         calls.extend(consumer.deadline.map(|time| format!("deadline({})", duration(time))));
         calls.extend(consumer.concurrency.map(|records| format!("concurrency({records})")));
         calls.extend((consumer.start == Start::Latest).then(|| "startAtLatest()".to_owned()));

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::packages::Packages;
 use super::{SOURCES, wrapping};
 use crate::file::File;
-use crate::languages::template::fill;
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 /// The classes that a template may mention, by package.

@@ -3,15 +3,15 @@
 //! The package uses only the public API of the runtime, and lies below the library's own package. So the runtime
 //! needs no Spring, and the libraries of several projects share none of these classes.
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::SOURCES;
 use super::source::with_header;
 use super::syntax::{lines, literal};
 use super::wrapping::wrap;
 use crate::file::File;
-use crate::languages::description::{Description, Service};
-use crate::languages::template::fill;
+use crate::internal::languages::description::{Description, Service};
+use crate::internal::languages::template::fill;
 
 pub(super) fn is_enabled(topology: &Topology) -> bool {
     topology.package().java.as_ref().is_some_and(|java| java.spring_boot)

@@ -1,7 +1,7 @@
 //! Writes the small parts of Java code: lists, blocks, literals and Javadoc.
 
 use super::wrapping::CONTINUATION;
-use crate::languages::template::fill;
+use crate::internal::languages::template::fill;
 
 /// The most characters in one constant, whose limit is 65,535 bytes.
 const CONSTANT_LENGTH: usize = 10_000;

@@ -9,8 +9,7 @@ use super::source::{Source, is_nullable, nullable, reference, simple_name};
 use super::syntax::{comment, javadoc, list, literal, paragraphs};
 use super::{names, runtime};
 use crate::file::File;
-use crate::languages::description::plain_json::PlainSchemas;
-use crate::languages::description::{Alternative, Binding, Codec, Description};
+use crate::internal::languages::description::{Alternative, Binding, Codec, Description};
 
 const CHOICE: &str = "
     static Format<{{java}}> oneOf_{{name}}() {
@@ -32,7 +31,6 @@ pub(super) struct Topic<'d> {
     pub(super) method: String,
     pub(super) key: Side,
     pub(super) value: Side,
-    key_version: Option<u32>,
 }
 
 /// The keys or the values of a topic.
@@ -52,33 +50,19 @@ pub(super) struct Topics<'d> {
 }
 
 impl<'d> Topics<'d> {
-    pub(super) fn new(
-        description: &'d Description<'d>,
-        key_versions: &[Option<u32>],
-        plain_json: &PlainSchemas,
-        model: &mut Model<'d>,
-        types: Vec<SchemaType<'d>>,
-    ) -> Self {
+    pub(super) fn new(description: &'d Description<'d>, model: &mut Model<'d>, types: Vec<SchemaType<'d>>) -> Self {
         let mut this = Self { all: Vec::new(), types, used: BTreeSet::new(), choices: Vec::new() };
         let written = description.topics.iter().map(|topic| topic.name);
         let constants = names::distinct(written.clone(), names::constant);
         let methods = names::distinct(written, names::capitalized);
-        for (((binding, &key_version), constant), method) in
-            description.topics.iter().zip(key_versions).zip(constants).zip(methods)
-        {
-            let key = match plain_json.keys.get(binding.name) {
-                Some(schema) => this.plain_json(model, *schema),
-                None => this.side(model, &binding.key, binding, &format!("{method}Key")),
-            };
-            let mut value = match plain_json.values.get(binding.name) {
-                Some(schema) => this.plain_json(model, *schema),
-                None => this.side(model, &binding.value, binding, &method),
-            };
+        for ((binding, constant), method) in description.topics.iter().zip(constants).zip(methods) {
+            let key = this.side(model, &binding.key, binding, &format!("{method}Key"));
+            let mut value = this.side(model, &binding.value, binding, &method);
             if binding.tombstones {
                 value = Side { java: nullable(&value.java), format: value.format + ".orNull()" };
             }
             let constant = format!("{}.{constant}", reference(&model.packages.root, "Topics"));
-            this.all.push(Topic { binding, constant, method, key, value, key_version });
+            this.all.push(Topic { binding, constant, method, key, value });
         }
         this
     }
@@ -92,6 +76,7 @@ impl<'d> Topics<'d> {
             Codec::String => return plain("String", "STRING"),
             Codec::Int => return plain("Integer", "INT"),
             Codec::Long => return plain("Long", "LONG"),
+            Codec::PlainJson { schema } => return self.plain_json(model, *schema),
             Codec::Registered { alternatives, .. } => alternatives,
         };
         self.used.extend(alternatives.iter().map(|alternative| alternative.schema));
@@ -172,7 +157,7 @@ impl Topic<'_> {
         let limit = max_message_bytes.and_then(|bytes| i32::try_from(bytes).ok());
         let limit = limit.map_or_else(|| code!("Topic.DEFAULT_MAX_MESSAGE_BYTES"), |bytes| bytes.to_string());
         let arguments = [literal(name), self.key.format.clone(), self.value.format.clone(), limit];
-        let arguments = list(arguments.into_iter().chain(self.key_version.map(|version| version.to_string())));
+        let arguments = list(arguments.into_iter().chain(self.binding.key_version.map(|version| version.to_string())));
         let constant = self.constant.rsplit('.').next().unwrap_or_default();
         let template = "
             {{doc}}

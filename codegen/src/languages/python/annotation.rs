@@ -7,7 +7,7 @@ use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 
 use super::names::{Names, built_in};
-use crate::languages::description::{DefinitionId, Kind, Type};
+use crate::internal::languages::description::{DefinitionId, Kind, Type};
 
 /// The place of an annotation in the module `events`.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,7 @@ use super::annotation::Scope;
 use super::events::{attributes, members};
 use super::names::built_in;
 use super::source::{bytes, float, string};
-use crate::languages::description::{DefinitionId, Kind, Type};
+use crate::internal::languages::description::{DefinitionId, Kind, Type};
 
 /// What follows the `=` of a field; `None` if its Python type cannot hold the default, so that the field is required.
 ///

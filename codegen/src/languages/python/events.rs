@@ -6,8 +6,8 @@ use super::annotation::{Scope, union};
 use super::default;
 use super::names::{Names, attribute, built_in, constant, unique};
 use super::source::{self, Import, docstring, documented, string};
-use crate::languages::description::{Codec, Definition, DefinitionId, Description, Field, Kind, Root, Type};
-use crate::languages::template::fill;
+use crate::internal::languages::description::{Codec, Definition, DefinitionId, Description, Field, Kind, Root, Type};
+use crate::internal::languages::template::fill;
 
 const STANDARD: [Import<'_>; 7] = [
     ("_builtins", "import builtins as _builtins"),

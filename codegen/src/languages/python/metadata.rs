@@ -3,13 +3,12 @@
 //! `pyproject.toml` has version ranges, because an application chooses its own versions. `requirements.txt` has the
 //! exact versions with which the project's services run.
 
-use topology::Topology;
-use topology::ir::RuntimeDependency;
+use topology::internal::ir::{RuntimeDependency, Topology};
 
 use super::names::{Names, package};
 use crate::file::File;
-use crate::languages::layout::PYTHON_REQUIREMENTS;
-use crate::languages::template::fill;
+use crate::internal::languages::layout::PYTHON_REQUIREMENTS;
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 /// A dependency as a range, and with an exact version.
@@ -19,7 +18,7 @@ const KAFKA: Requirement<&str> = ["confluent-kafka>=2.6.1,<3", "confluent-kafka=
 const PROTOBUF: Requirement<&str> = ["protobuf>=5.29.1,<8", "protobuf==7.36.2"];
 
 /// The name under which the package is installed.
-pub(in crate::languages) fn distribution(topology: &Topology) -> String {
+pub(in crate::internal::languages) fn distribution(topology: &Topology) -> String {
     let declared = topology.package().python.as_ref().and_then(|python| python.name.clone());
     declared.unwrap_or_else(|| format!("{}-topology", package(topology)))
 }

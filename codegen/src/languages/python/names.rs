@@ -6,14 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
+use topology::internal::ir::Topology;
+use topology::internal::rust::NameScope;
+use topology::internal::rust::ident::{allocate, snake_case, type_name};
 use topology::name::internal::{PYTHON_KEYWORDS, PYTHON_MODULES};
-use topology::rust::ident::{allocate, snake_case, type_name};
-use topology::rust::internal::NameScope;
 
 use super::namespaces::NamedType;
 use super::protobuf;
-use crate::languages::description::{Binding, Description, JsonNotations, json_notations, plain_json};
+use crate::internal::languages::description::{Binding, Description, JsonNotations, json_notations};
 
 /// The names that a stub uses beside the module of its service.
 const IN_STUBS: &str = "bytes context events int list message messages output print produce producer self str topics";
@@ -31,8 +31,6 @@ pub(super) struct Names<'d> {
     pub(super) schemas: Vec<String>,
     /// For each topic, the part of method names that follows `on_` or `send_`.
     topics: Vec<String>,
-    /// The index of the schema of each topic with typed plain JSON.
-    pub(super) plain_json: plain_json::PlainSchemas,
     /// The module of each service.
     pub(super) services: Vec<String>,
 }
@@ -55,7 +53,6 @@ impl<'d> Names<'d> {
             protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
             schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
             topics: unique(description.topics.iter().map(|it| it.name), |name| lower(name, "topic"), &[]),
-            plain_json: plain_json::schemas(topology, description),
             services: unique(description.services.iter().map(|it| it.name), module, &[]),
         }
     }
@@ -67,7 +64,7 @@ impl<'d> Names<'d> {
 }
 
 /// The name under which the package is imported.
-pub(in crate::languages) fn package(topology: &Topology) -> String {
+pub(in crate::internal::languages) fn package(topology: &Topology) -> String {
     let declared = topology.package().python.as_ref().and_then(|python| python.module.clone());
     let name = declared.map_or_else(|| default_package(topology.name.value.as_str()), importable);
     if name == "topology_runtime" && topology.runtime_dependency().is_some() { name + "_topology" } else { name }

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 
 use schema::Format;
-use topology::Topology;
-use topology::rust::internal::{NameKey, NameScope, definition_keys};
+use topology::internal::ir::Topology;
+use topology::internal::rust::{NameKey, NameScope, definition_keys};
 
 use super::names::{Names, class, has_word, is_keyword, lower, unique};
 use super::{protobuf, source};
-use crate::languages::description::{Description, proto_paths};
+use crate::internal::languages::description::{Description, proto_paths};
 use crate::proto_set::declared_package;
 
 /// A module of such a name would replace a global of `events`, or be in a directory that Git and Docker ignore.

@@ -9,8 +9,8 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, Fi
 
 use super::names::{Names, built_in, has_word, is_keyword};
 use super::source::{self, Import, block, bytes, list, string};
-use crate::languages::description::{Description, ProtoFile, Root};
-use crate::languages::template::fill;
+use crate::internal::languages::description::{Description, ProtoFile, Root};
+use crate::internal::languages::template::fill;
 
 /// The members that the library gives every message or enum.
 const INHERITED: &str = "ByteSize Clear ClearExtension ClearField CopyFrom DESCRIPTOR DiscardUnknownFields Extensions \

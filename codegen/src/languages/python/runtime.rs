@@ -1,10 +1,10 @@
 //! The subpackage `runtime`: a private copy of `languages/python`, or modules that re-export its distribution.
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::names::Names;
 use crate::file::File;
-use crate::languages::template::fill;
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 const SOURCES: [(&str, &str); 65] = runtime_sources!(

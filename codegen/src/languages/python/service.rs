@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use topology::Topology;
-use topology::ir::{Start, Then};
+use topology::internal::ir::{Start, Then, Topology};
 
 use super::names::Names;
 use super::source::{self, list, string};
 use super::{settings, topics};
-use crate::languages::description::{Codec, Consuming, Service};
-use crate::languages::template::fill;
+use crate::internal::languages::description::{Codec, Consuming, Service};
+use crate::internal::languages::template::fill;
 
 pub(super) fn module(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> String {
     let constant = constant(topology, names, service);
@@ -43,7 +42,7 @@ pub(super) fn module(topology: &Topology, names: &Names<'_>, service: &Service<'
         ("_functools", "import functools as _functools"),
         ("_typing", "import typing as _typing"),
     ];
-    let has_events = all_topics(service).any(|topic| topics::has_schema(names, names.topic(topic).0));
+    let has_events = all_topics(service).any(|topic| topics::has_schema(names.topic(topic).0));
     let own = [
         ("", if has_events { "from .. import events, runtime, topics" } else { "from .. import runtime, topics" }),
         ("_async_producer", "from ..runtime import async_producer as _async_producer"),
@@ -82,7 +81,8 @@ fn constant(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> St
     arguments.extend(settings::declarations(service));
     arguments.extend(settings::of_other_services(topology, service));
     arguments.extend(service.consumer.iter().flat_map(policy));
-    arguments.extend(service.batch_wait(topology).map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
+    let batch_wait = service.consumer.as_ref().and_then(|consumer| consumer.batch_wait);
+    arguments.extend(batch_wait.map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };
     list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0)
 }

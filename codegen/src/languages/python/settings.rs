@@ -1,12 +1,11 @@
 //! Generates the dataclass of a service's settings.
 
-use topology::Topology;
-use topology::ir::{Setting, SettingKind};
+use topology::internal::ir::{Setting, SettingKind, Topology};
 
 use super::names::{attribute, built_in, unique};
 use super::source::{documented, float, list, string};
-use crate::languages::description::Service;
-use crate::languages::template::fill;
+use crate::internal::languages::description::Service;
+use crate::internal::languages::template::fill;
 
 /// The argument that tells the run-time code which variables to read.
 pub(super) fn declarations(service: &Service<'_>) -> Option<String> {

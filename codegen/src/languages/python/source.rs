@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::languages::template::fill;
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 const LINE_LENGTH: usize = 120;

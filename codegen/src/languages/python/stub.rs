@@ -5,8 +5,8 @@ use super::service::{doc, signature};
 use super::source::{self, list};
 use super::workspace;
 use crate::file::File;
-use crate::languages::description::{Consuming, Service};
-use crate::languages::template::fill;
+use crate::internal::languages::description::{Consuming, Service};
+use crate::internal::languages::template::fill;
 
 const CONSUMER: &str = "
     class {{name}}({{module}}.Handler):

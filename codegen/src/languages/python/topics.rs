@@ -8,24 +8,20 @@ use schema::internal::LogicalType;
 use super::annotation::union;
 use super::names::Names;
 use super::source::{self, documented, list, long_string, string};
-use crate::languages::description::{Binding, Codec, Contract, DefinitionId, Kind, Root, Schema, Type};
+use crate::internal::languages::description::{Binding, Codec, Contract, DefinitionId, Kind, Root, Schema, Type};
 
-pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String {
+pub(super) fn module(names: &Names<'_>) -> String {
     let mut body = String::new();
-    for (index, key_version) in key_versions.iter().enumerate() {
+    for index in 0..names.description.topics.len() {
         let (topic, name) = names.topic(index);
-        let mut arguments = vec![string(topic.name)];
-        arguments.push(match names.plain_json.keys.get(topic.name) {
-            Some(schema) => format!("key=_schemas.{}", names.schemas[*schema]),
-            None => format!("key={}", format(names, &topic.key)),
-        });
-        arguments.push(match names.plain_json.values.get(topic.name) {
-            Some(schema) => format!("value=_schemas.{}", names.schemas[*schema]),
-            None => format!("value={}", format(names, &topic.value)),
-        });
+        let mut arguments = vec![
+            string(topic.name),
+            format!("key={}", format(names, &topic.key)),
+            format!("value={}", format(names, &topic.value)),
+        ];
         arguments.extend(topic.tombstones.then(|| "tombstones=True".to_owned()));
         arguments.extend(topic.max_message_bytes.map(|bytes| format!("max_message_bytes={bytes}")));
-        arguments.extend(key_version.map(|version| format!("key_version={version}")));
+        arguments.extend(topic.key_version.map(|version| format!("key_version={version}")));
         let (key, value) = types(names, topic);
         let open = format!("{}: _runtime.Topic[{key}, {value}] = _runtime.Topic(", name.to_uppercase());
         body += &documented(&list(&open, &arguments, ")", 0), topic.doc);
@@ -36,10 +32,10 @@ pub(super) fn module(names: &Names<'_>, key_versions: &[Option<u32>]) -> String 
     source::module(&doc, &[&imports], &body)
 }
 
-pub(super) fn has_schema(names: &Names<'_>, topic: &Binding<'_>) -> bool {
-    names.plain_json.keys.contains_key(topic.name)
-        || names.plain_json.values.contains_key(topic.name)
-        || [&topic.key, &topic.value].into_iter().any(|codec| matches!(codec, Codec::Registered { .. }))
+pub(super) fn has_schema(topic: &Binding<'_>) -> bool {
+    [&topic.key, &topic.value]
+        .into_iter()
+        .any(|codec| matches!(codec, Codec::PlainJson { .. } | Codec::Registered { .. }))
 }
 
 /// The Python types of the keys and the values of a topic, for a module that imports `events`.
@@ -49,17 +45,14 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
         Codec::Bytes => vec!["bytes".to_owned()],
         Codec::String => vec!["str".to_owned()],
         Codec::Int | Codec::Long => vec!["int".to_owned()],
+        Codec::PlainJson { schema } => vec![root_type(names, &names.description.schemas[*schema])],
         Codec::Registered { alternatives, .. } => {
             alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
         }
     };
-    let of_side = |plain: &BTreeMap<String, usize>, codec: &Codec| match plain.get(topic.name) {
-        Some(schema) => vec![root_type(names, &names.description.schemas[*schema])],
-        None => alternatives(codec),
-    };
-    let mut values = of_side(&names.plain_json.values, &topic.value);
+    let mut values = alternatives(&topic.value);
     values.extend(topic.tombstones.then(|| "None".to_owned()));
-    (union(of_side(&names.plain_json.keys, &topic.key)), union(values))
+    (union(alternatives(&topic.key)), union(values))
 }
 
 fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
@@ -79,6 +72,7 @@ fn format(names: &Names<'_>, codec: &Codec) -> String {
         Codec::String => string("string"),
         Codec::Int => string("int"),
         Codec::Long => string("long"),
+        Codec::PlainJson { schema } => format!("_schemas.{}", names.schemas[*schema]),
         Codec::Registered { alternatives, .. } => {
             let pairs = alternatives
                 .iter()

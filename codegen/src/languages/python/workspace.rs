@@ -1,13 +1,12 @@
 //! The files around the Python services: the project's `pyproject.toml`, the layout of a service, and the scripts that
 //! install and check it.
 
-use topology::Topology;
-use topology::ir::Language;
+use topology::internal::ir::{Language, Topology};
 
 use super::names::default_package;
 use crate::file::File;
-use crate::languages::layout::{self, PYTHON_MAIN};
-use crate::languages::template::fill;
+use crate::internal::languages::layout::{self, PYTHON_MAIN};
+use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
 /// The project's own `pyproject.toml`.

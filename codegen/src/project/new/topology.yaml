@@ -2,7 +2,7 @@
 # {{name}}: `checkout` produces orders, `revenue` turns paid orders into payments, and `billing` consumes payments.
 # Run `topology up` to start the system. Run `topology explain CODE` for details on a lint error or warning.
 topology: {{name}}
-version: 1
+version: 2
 
 environments: # the clusters to run on; the first is the default
   local: { cluster: { provider: embedded, brokers: 3 } } # built into `topology`, needs no Java or Docker; for development only

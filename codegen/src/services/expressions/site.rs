@@ -3,14 +3,16 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use topology::expression::Expression;
-use topology::ir::{Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, Stage};
+use topology::internal::ir::{
+    Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, Stage,
+};
 
 use super::parsed;
-use crate::services::aggregate::{AggregateResult, Target};
-use crate::services::context;
-use crate::services::fields::{self, Field};
-use crate::services::names::{Names, StageNames};
-use crate::services::syntax::{ends_in_call, is_inferred};
+use crate::internal::services::aggregate::{AggregateResult, Target};
+use crate::internal::services::context;
+use crate::internal::services::fields::{self, Field};
+use crate::internal::services::names::{Names, StageNames};
+use crate::internal::services::syntax::{ends_in_call, is_inferred};
 
 /// An expression of a flow, with its generated function, inputs and result.
 pub(crate) struct Site<'a> {
@@ -164,7 +166,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
 }
 
 /// Whether the function of a `key_by` expression returns a `Nullable` instead of the key record itself.
-pub(in crate::services) fn may_be_null(names: &Names<'_>, key: &Expression, into: Payload) -> bool {
+pub(in crate::internal::services) fn may_be_null(names: &Names<'_>, key: &Expression, into: Payload) -> bool {
     if names.topology.is_plain_key(into) {
         // The value of a property converts to such a key, as in `customer_id.unwrap_or(0)`.
         return !ends_in_call(&parsed(key), &["into", "default"]);

@@ -2,13 +2,15 @@
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
-use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, RecordContext, Stage, StageId, Window, WindowShape};
+use topology::internal::ir::{
+    Aggregate, Emit, Lateness, Operation, Payload, RecordContext, Stage, StageId, Window, WindowShape,
+};
 
 use super::operation::argument;
 use super::state::milliseconds;
 use super::{Flow, Reader};
-use crate::services::aggregate::AggregateResult;
-use crate::services::constructor::Value;
+use crate::internal::services::aggregate::AggregateResult;
+use crate::internal::services::constructor::Value;
 
 impl Flow<'_> {
     pub(super) fn results<'a>(&self, index: usize, aggregate: &'a Aggregate) -> Vec<AggregateResult<'a>> {

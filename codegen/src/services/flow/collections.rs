@@ -2,10 +2,10 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Emit, Medium};
+use topology::internal::ir::{Aggregate, Emit, Medium};
 
 use super::Flow;
-use crate::services::aggregate::AggregateResult;
+use crate::internal::services::aggregate::AggregateResult;
 
 impl Flow<'_> {
     /// The fields of an accumulator that can spill. Their positions are part of the changelog keys of their elements.

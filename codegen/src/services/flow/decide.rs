@@ -2,10 +2,10 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Payload, StageId};
+use topology::internal::ir::{Payload, StageId};
 
 use super::Flow;
-use crate::services::decider;
+use crate::internal::services::decider;
 
 impl Flow<'_> {
     pub(super) fn decide(&self, index: usize, from: StageId) -> TokenStream {

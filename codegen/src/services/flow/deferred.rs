@@ -6,7 +6,7 @@
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Function, Operation, Outcome, Sink, StageId, Then};
+use topology::internal::ir::{Aggregate, Function, Operation, Outcome, Sink, StageId, Then};
 
 use super::Flow;
 use super::partial_aggregate::functions;

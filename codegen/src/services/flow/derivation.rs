@@ -2,8 +2,8 @@
 
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
-use topology::compatibility::internal::{DerivableBranch, derivable_branches};
-use topology::ir::{FlowRole, Operation, StageId};
+use topology::internal::compatibility::{DerivableBranch, derivable_branches};
+use topology::internal::ir::{FlowRole, Operation, StageId};
 
 use super::{Flow, Reader};
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
-use topology::ir::{Operation, StageId};
+use topology::internal::ir::{Operation, StageId};
 
 use super::Flow;
 

@@ -2,10 +2,10 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Operation, StageId, WindowShape};
+use topology::internal::ir::{Operation, StageId, WindowShape};
 
 use super::Flow;
-use crate::services::names::ident;
+use crate::internal::services::names::ident;
 
 impl Flow<'_> {
     /// A statement that reports a drop. `reason` names a variant of the runtime's `DropReason`.

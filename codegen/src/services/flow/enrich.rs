@@ -3,12 +3,12 @@
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
-use topology::ir::{Enrich, Operation, Payload, Processor, StageId};
+use topology::internal::ir::{Enrich, Operation, Payload, Processor, StageId};
 
 use super::Flow;
-use crate::services::consumer::record_limit;
-use crate::services::names::{Names, StageNames};
-use crate::services::preamble;
+use crate::internal::services::consumer::record_limit;
+use crate::internal::services::names::{Names, StageNames};
+use crate::internal::services::preamble;
 
 pub(crate) struct Method {
     pub(crate) name: Ident,
@@ -39,7 +39,7 @@ impl Method {
 
 impl Flow<'_> {
     /// The name and definition of the service's trait; `None` without an `enrich` stage.
-    pub(in crate::services) fn enricher(&self) -> Option<(Ident, TokenStream)> {
+    pub(in crate::internal::services) fn enricher(&self) -> Option<(Ident, TokenStream)> {
         self.processor.enrichers().next()?;
         let name = preamble::service_type(&self.service.name);
         let methods = Method::all(self.names, self.processor).into_iter().map(|Method { name, key, event, return_type, doc }| {
@@ -61,7 +61,7 @@ impl Flow<'_> {
     }
 
     /// The builder calls that register the variable `handler` with the runtime.
-    pub(in crate::services) fn enrichments(&self) -> Vec<TokenStream> {
+    pub(in crate::internal::services) fn enrichments(&self) -> Vec<TokenStream> {
         self.processor.enrichers().filter_map(|(id, enrich)| self.enrichment(id, enrich)).collect()
     }
 

@@ -5,10 +5,12 @@ use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use schema::avro::Type;
 use sha2::{Digest as _, Sha256};
-use topology::ir::{FlowRole, FlowTopic, Function, Operation, Outcome, Part, Payload, StageId, StoredAccumulator};
+use topology::internal::ir::{
+    FlowRole, FlowTopic, Function, Operation, Outcome, Part, Payload, StageId, StoredAccumulator,
+};
 
 use super::Flow;
-use crate::services::names::ident;
+use crate::internal::services::names::ident;
 
 impl Flow<'_> {
     /// The function `schemas` of a sub-topology's state, if any of its stores depends on a schema.
@@ -73,7 +75,7 @@ impl Flow<'_> {
 
     /// Identifies one version of the schemas of a store. Unlike the fingerprint, the id changes with every detail of
     /// the schemas.
-    pub(in crate::services) fn schema_id(&self, stage: StageId) -> Option<u64> {
+    pub(in crate::internal::services) fn schema_id(&self, stage: StageId) -> Option<u64> {
         let stored = self.names.topology.stored_rows(self.processor, stage)?;
         let mut texts: Vec<String> = stored.rows.iter().flat_map(|payload| self.schema_texts(*payload)).collect();
         texts.extend(stored.accumulator.map(|accumulator| format!("{accumulator:?}")));

@@ -3,13 +3,13 @@
 //! Fingerprints are persisted, so the strings that they are hashed from must never change.
 
 use schema::avro::Type;
-use topology::ir::{Aggregate, Join, Operation, Payload, StageId};
+use topology::internal::ir::{Aggregate, Join, Operation, Payload, StageId};
 
 use super::Flow;
 
 impl Flow<'_> {
     /// The fingerprint of a stage's state format; `None` for a stateless stage.
-    pub(in crate::services) fn format_fingerprint(&self, id: StageId) -> Option<u32> {
+    pub(in crate::internal::services) fn format_fingerprint(&self, id: StageId) -> Option<u32> {
         let stage = self.processor.stage(id);
         let value = || self.fingerprint_input(stage.value);
         let input = match &stage.operation {
@@ -45,7 +45,7 @@ impl Flow<'_> {
     }
 
     /// The fingerprint of an aggregation in release 0.1.0, if it differs because it omitted the result's schema.
-    pub(in crate::services) fn unversioned_fingerprint(&self, id: StageId) -> Option<u32> {
+    pub(in crate::internal::services) fn unversioned_fingerprint(&self, id: StageId) -> Option<u32> {
         let Operation::Aggregate(aggregate) = &self.processor.stage(id).operation else { return None };
         Some(hash(&self.accumulator_fingerprint_input(id, aggregate)))
             .filter(|fingerprint| Some(*fingerprint) != self.format_fingerprint(id))

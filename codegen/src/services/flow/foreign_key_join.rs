@@ -5,7 +5,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{FlowRole, Join, JoinKind, Payload, StageId};
+use topology::internal::ir::{FlowRole, Join, JoinKind, Payload, StageId};
 
 use super::Flow;
 

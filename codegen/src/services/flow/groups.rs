@@ -6,11 +6,11 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Emit, Operation, StageId};
+use topology::internal::ir::{Aggregate, Emit, Operation, StageId};
 
 use super::Flow;
-use crate::services::aggregate::AggregateResult;
-use crate::services::names::ident;
+use crate::internal::services::aggregate::AggregateResult;
+use crate::internal::services::names::ident;
 
 impl Flow<'_> {
     /// The results of an aggregation whose groups can become empty.

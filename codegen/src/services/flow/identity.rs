@@ -4,12 +4,12 @@
 use codec::state_identity::StateIdentity;
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::compatibility::StateIdentities;
-use topology::ir::{FlowRole, FlowTopic, Part, SettingKind};
+use topology::internal::compatibility::StateIdentities;
+use topology::internal::ir::{FlowRole, FlowTopic, Part, SettingKind};
 
 use super::Flow;
-use crate::services::names::ident;
-use crate::services::settings;
+use crate::internal::services::names::ident;
+use crate::internal::services::settings;
 
 impl Flow<'_> {
     /// The function `identities` of a sub-topology's state, unless it is that of an event-sourced aggregate.

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::Format;
-use topology::ir::{Join, JoinKind, Operation, Part, Payload, Stage, StageId};
+use topology::internal::ir::{Join, JoinKind, Operation, Part, Payload, Stage, StageId};
 
 use super::Flow;
-use crate::services::names::Names;
+use crate::internal::services::names::Names;
 
 /// Whether values are stored wrapped in `stream::Whole`, because their type has no state encoding of its own.
-pub(in crate::services) fn is_whole(names: &Names<'_>, payload: Payload) -> bool {
+pub(in crate::internal::services) fn is_whole(names: &Names<'_>, payload: Payload) -> bool {
     match payload {
         Payload::Schema(schema) => names.topology[schema].format() != Format::Avro,
         Payload::OneOf(_) => true,

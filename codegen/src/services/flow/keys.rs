@@ -4,11 +4,11 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Join, JoinKind, Mapping, Operation, Payload, StageId, TopicId};
+use topology::internal::ir::{Join, JoinKind, Mapping, Operation, Payload, StageId, TopicId};
 
 use super::Flow;
-use crate::services::expressions::may_be_null;
-use crate::services::fields;
+use crate::internal::services::expressions::may_be_null;
+use crate::internal::services::fields;
 
 /// The code for the new key of a record.
 enum NewKey {

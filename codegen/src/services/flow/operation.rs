@@ -2,13 +2,13 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId};
+use topology::internal::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId};
 
 use super::{Flow, StageProperties};
-use crate::services::constructor::Value;
-use crate::services::context;
-use crate::services::fields::{self, Field};
-use crate::services::names::ident;
+use crate::internal::services::constructor::Value;
+use crate::internal::services::context;
+use crate::internal::services::fields::{self, Field};
+use crate::internal::services::names::ident;
 
 impl Flow<'_> {
     /// The function of a stage; `None` if its output is unused.

@@ -9,15 +9,15 @@
 use codec::state_identity::{AccumulatorField, DependencyKind};
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
-use topology::ir::{
+use topology::internal::ir::{
     Aggregate, Emit, FlowRole, Function, Gives, Lateness, Operation, Outcome, Payload, Sink, StageId, WindowShape,
 };
 
 use super::Flow;
 use super::fingerprint::hash;
 use super::state::milliseconds;
-use crate::services::aggregate::AggregateResult;
-use crate::services::syntax::{bare_name, is_field_path};
+use crate::internal::services::aggregate::AggregateResult;
+use crate::internal::services::syntax::{bare_name, is_field_path};
 
 /// What a stage writes to its repartition topic, if not every record.
 enum Combining {

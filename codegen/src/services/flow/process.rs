@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use topology::expression::Expression;
-use topology::ir::{Payload, StageId};
+use topology::internal::ir::{Payload, StageId};
 
 use super::Flow;
 use super::operation::{argument, one_line};

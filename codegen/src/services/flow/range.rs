@@ -7,7 +7,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Operation, StageId};
+use topology::internal::ir::{Operation, StageId};
 
 use super::Flow;
 

@@ -4,7 +4,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{FlowRole, Join, JoinKind, Mapping, Operation, Payload, RowKey, Stage, StageId};
+use topology::internal::ir::{FlowRole, Join, JoinKind, Mapping, Operation, Payload, RowKey, Stage, StageId};
 
 use super::operation::argument;
 use super::{Flow, Reader};

@@ -2,11 +2,11 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{ChoiceId, Payload, Sink, Stage, StageId, TopicId};
+use topology::internal::ir::{ChoiceId, Payload, Sink, Stage, StageId, TopicId};
 
 use super::Flow;
-use crate::events::one_of::alternatives;
-use crate::services::names::{Names, ident};
+use crate::internal::events::one_of::alternatives;
+use crate::internal::services::names::{Names, ident};
 
 impl Flow<'_> {
     pub(super) fn sink(&self, index: usize, from: StageId, sink: &Sink) -> TokenStream {

@@ -8,20 +8,19 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::Document;
 use syn::parse_quote;
-use topology::Topology;
-use topology::compatibility::StateIdentities;
-use topology::ir::{
+use topology::internal::compatibility::StateIdentities;
+use topology::internal::ir::{
     Aggregate, FlowRole, FlowTopic, Gives, Join, JoinKind, Medium, Operation, Part, Processor, Service, Side, StageId,
-    TimeZone, Window, WindowShape,
+    TimeZone, Topology, Window, WindowShape,
 };
 
 use super::Flow;
 use super::fingerprint::hash;
 use super::operation::argument;
 use super::retractions::owned_row;
-use crate::languages::description::Contract;
-use crate::services::aggregate::AggregateResult;
-use crate::services::names::{Names, StageNames, ident};
+use crate::internal::languages::description::Contract;
+use crate::internal::services::aggregate::AggregateResult;
+use crate::internal::services::names::{Names, StageNames, ident};
 
 /// The names of the generated state types.
 #[derive(Default)]
@@ -62,7 +61,7 @@ impl StateNames {
 }
 
 /// The module; `None` for a stateless flow.
-pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<syn::File> {
+pub(in crate::internal::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<syn::File> {
     if !flow.processor.has_state() {
         return None;
     }
@@ -103,7 +102,7 @@ impl Flow<'_> {
         let source = self.names.topology.pinned_source(service, topic).map(|source| {
             let name = source.name.as_str();
             let subject = self.names.topology.key_subject(source).unwrap_or_default();
-            let version = crate::services::topics::key_version(self.names, source);
+            let version = crate::internal::services::topics::key_version(source);
             quote!(.with_key_source(#name, #subject) #version)
         });
         let (key, value, row) =
@@ -299,13 +298,13 @@ impl Flow<'_> {
     }
 
     /// The fingerprint that prefixes each value in the changelog of a stage.
-    pub(in crate::services) fn fingerprint(&self, id: StageId) -> Option<u32> {
+    pub(in crate::internal::services) fn fingerprint(&self, id: StageId) -> Option<u32> {
         Some(self.format_fingerprint(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
     }
 
     /// Whether a stage is an aggregation that retracts updates which do not come from a declared table. Earlier
     /// releases added each such update without retracting the previous one.
-    pub(in crate::services) fn retracts_results(&self, id: StageId) -> bool {
+    pub(in crate::internal::services) fn retracts_results(&self, id: StageId) -> bool {
         let stage = self.processor.stage(id);
         matches!(stage.operation, Operation::Aggregate(_))
             && self.consumes_retractions(id.0)
@@ -401,7 +400,7 @@ impl Flow<'_> {
 }
 
 /// Whether a processor's interactive queries or commands use Protobuf messages.
-pub(in crate::services) fn uses_protobuf(topology: &Topology, processor: &Processor) -> bool {
+pub(in crate::internal::services) fn uses_protobuf(topology: &Topology, processor: &Processor) -> bool {
     let all: Vec<StageId> = (0..processor.flow.len()).map(StageId).collect();
     !messages(topology, processor, &all).is_empty()
 }

@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Join, JoinKind, Payload, StageId};
+use topology::internal::ir::{Join, JoinKind, Payload, StageId};
 
 use super::Flow;
 use super::operation::argument;

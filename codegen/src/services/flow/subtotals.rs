@@ -2,11 +2,11 @@
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
-use topology::ir::{Aggregate, Function, Outcome};
+use topology::internal::ir::{Aggregate, Function, Outcome};
 
 use super::Flow;
 use super::fingerprint::hash;
-use crate::services::aggregate::AggregateResult;
+use crate::internal::services::aggregate::AggregateResult;
 
 impl Flow<'_> {
     /// The aggregations for which a stage's repartition topic may hold such partial aggregates.

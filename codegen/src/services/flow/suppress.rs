@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::StageId;
+use topology::internal::ir::StageId;
 
 use super::Flow;
 

@@ -3,13 +3,13 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{
+use topology::internal::ir::{
     Aggregate, Dependencies, FlowRole, Input, InputTopic, Join, Operation, Part, Shuffle, StageId, TopicId, Watermark,
 };
 
 use super::Flow;
 use super::state::milliseconds;
-use crate::services::preamble;
+use crate::internal::services::preamble;
 
 impl Flow<'_> {
     /// The builder calls of a sub-topology: its watermarks and its idle timeout.

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{FlowRole, Input, Operation, Part, StageId, TopicId};
+use topology::internal::ir::{FlowRole, Input, Operation, Part, StageId, TopicId};
 
 use super::Flow;
 
 impl Flow<'_> {
     /// The builder calls that register a function for each input topic.
-    pub(in crate::services) fn inputs(&self) -> Vec<TokenStream> {
+    pub(in crate::internal::services) fn inputs(&self) -> Vec<TokenStream> {
         let mut flows: BTreeMap<TopicId, TokenStream> = BTreeMap::new();
         let mut parts = Vec::new();
         for (part, state) in self.parts.iter().zip(&self.state.parts) {
@@ -71,7 +71,7 @@ impl Flow<'_> {
         matches!(self.processor.stage(stage).operation, Operation::Decide { .. }).then_some(())?;
         let events = self.service.writes().next()?;
         let (constant, read_back) = (self.names.constant(events.value), self.stages.read_back(stage.0));
-        Some(match crate::services::decider::event(self.service) {
+        Some(match crate::internal::services::decider::event(self.service) {
             None => quote!(.past(topics::#constant, flow::#read_back)),
             Some(current_event) => {
                 quote!(.past_as(topics::#constant, flow::#read_back, |event| crate::#current_event::from(event).into()))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use provision::internal::Authorization;
 use serde::Serialize;
-use topology::access::{Acl, Operation, Resource, Right};
+use topology::internal::access::{Acl, Operation, Resource, Right};
 
 use super::AclEntry;
 

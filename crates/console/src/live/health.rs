@@ -7,9 +7,8 @@ use launch::state::{Phase, ProcessRecord};
 use monitoring::connectors::ConnectorHealth;
 use provision::GroupStatus;
 use provision::connect::ConnectorState;
-use topology::Topology;
-use topology::graph::{Health, Mark, NodeOverlay};
-use topology::ir::{Connector, Service};
+use topology::internal::graph::{Health, Mark, NodeOverlay};
+use topology::internal::ir::{Connector, Service, Topology};
 
 use crate::history::Verdict;
 use crate::poller::{PolledState, Replication};

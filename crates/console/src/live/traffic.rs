@@ -3,7 +3,7 @@
 //! The functions return the `amount` of the edge for `/api/graph`, whose numbers are not abbreviated and have no separators.
 
 use provision::lag::Accuracy;
-use topology::graph::EdgeOverlay;
+use topology::internal::graph::EdgeOverlay;
 
 use super::health;
 use crate::clock::now;

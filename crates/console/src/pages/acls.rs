@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 
 use axum::response::Html;
 use maud::{Markup, html};
-use topology::Topology;
-use topology::access::Resource;
+use topology::internal::access::Resource;
+use topology::internal::ir::Topology;
 
 use crate::acls::{ANONYMOUS, AclEntry, AclReport, AclStatus, ClusterAcls, is_managed};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};

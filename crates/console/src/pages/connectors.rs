@@ -8,8 +8,7 @@ use axum::response::Html;
 use maud::{Markup, html};
 use monitoring::connectors::{ConnectorHealth, ConnectorSummary};
 use provision::connect::{ConnectorOffset, ConnectorState, InstanceStatus};
-use topology::Topology;
-use topology::ir::Connector;
+use topology::internal::ir::{Connector, Topology};
 
 use super::groups;
 use crate::poller::PolledState;

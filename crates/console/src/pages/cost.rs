@@ -10,8 +10,8 @@ mod money;
 
 use axum::response::Html;
 use maud::{Markup, html};
-use topology::Topology;
 use topology::cost::{Estimate, Prices};
+use topology::internal::ir::Topology;
 
 use super::drift::with_code;
 use crate::cost::{CostReport, ScenarioForm};

@@ -6,8 +6,7 @@ use monitoring::messages::{DETAILS, DlqErrors, ErrorGroup};
 use monitoring::omission::Omission;
 use serde::Serialize;
 use serde_json::Value;
-use topology::Topology;
-use topology::ir::Processor;
+use topology::internal::ir::{Processor, Topology};
 
 use super::messages::omissions;
 use super::messages::record::{self, Presentation};
@@ -76,7 +75,7 @@ fn queue(view: &View, topology: Option<&Topology>, queue: &Queue) -> Markup {
         Some(service) if service.is_aggregate() => Some(
             "An aggregate processes its commands in order, so they cannot be replayed. Resend those that still apply.",
         ),
-        Some(service) if topology.is_some_and(|topology| !topology.has_generated_code(service)) => {
+        Some(service) if !service.has_generated_code() => {
             Some("Only generated services read a retry topic, so these dead letters cannot be replayed.")
         }
         Some(service)

@@ -13,7 +13,7 @@ use provision::plan::{Override, Problem};
 use provision::runs::Runs;
 use provision::{Drift, Plan};
 
-use crate::system::Comparison;
+use crate::internal::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tile, Tone, View, units};
 
 const TITLE: &str = "Drift and history";

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::response::Html;
 use maud::{Markup, PreEscaped, html};
-use topology::graph::{Edge, Health, Mark, Node, NodeKind, NodeOverlay};
+use topology::internal::graph::{Edge, Health, Mark, Node, NodeKind, NodeOverlay};
 
 use crate::live::LiveGraph;
 use crate::poller::PolledState;

@@ -9,7 +9,7 @@ use provision::GroupStatus;
 use provision::lag::{Accuracy, Backlog, GroupBacklog, PartitionOwner, Quantity};
 use provision::observed::{GroupMember, PartitionLag};
 use provision::render::ids;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::groups;
 use super::messages::record::permalink;

@@ -6,8 +6,7 @@ use std::collections::BTreeSet;
 use axum::response::Html;
 use maud::{Markup, html};
 use provision::GroupStatus;
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 use topology::name::GroupId;
 
 use super::sparkline;

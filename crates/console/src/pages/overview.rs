@@ -8,16 +8,16 @@ use provision::GroupStatus;
 use provision::lag::Quantity;
 use provision::observed::Controllers;
 use provision::render::ids;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::topics::Origin;
 use super::{brokers, connectors, muting, problems, services};
 use crate::attention::reasons;
 use crate::clock::now;
 use crate::freshness::Source;
+use crate::internal::system::Comparison;
 use crate::poller::PolledState;
 use crate::series::{Key, Metric};
-use crate::system::Comparison;
 use crate::throughput::Rate;
 use crate::ui::chart::{self, Chart, MAX_SERIES, Unit};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};

@@ -12,15 +12,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Html;
 use maud::{Markup, html};
-use topology::Topology;
-use topology::ir::Side;
+use topology::internal::ir::{Side, Topology};
 
 pub(crate) use diff::diff;
 pub(crate) use fields::fields;
 pub(crate) use subject::{Tab, source, subject, unavailable};
 
-use crate::system::{Comparison, Subject};
+use crate::internal::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
+use monitoring::Subject;
 
 pub(crate) fn subjects(
     view: &View,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::response::Html;
 use maud::html;
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use crate::poller::PolledState;
 use crate::subject_names::Names;

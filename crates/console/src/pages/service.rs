@@ -21,7 +21,7 @@ use axum::response::Html;
 use maud::html;
 use monitoring::EntityHistory;
 use serde_json::Value;
-use topology::ir::{Processor, Service};
+use topology::internal::ir::{Processor, Service};
 
 pub(crate) use self::diagnosis::findings;
 pub(crate) use self::output::{Log, log_card};

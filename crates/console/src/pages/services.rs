@@ -4,7 +4,7 @@ use axum::response::Html;
 use launch::state::Phase;
 use launch::status::ProcessStatus;
 use maud::{Markup, html};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::service::Snapshot;
 use crate::poller::PolledState;

@@ -4,8 +4,7 @@ use axum::response::Html;
 use maud::{Markup, html};
 use provision::GroupStatus;
 use provision::observed::ObservedTopic;
-use topology::Topology;
-use topology::ir::Side;
+use topology::internal::ir::{Side, Topology};
 
 use super::size::Size;
 use super::topics::{self, Origin};

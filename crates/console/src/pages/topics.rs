@@ -6,14 +6,14 @@ use axum::response::Html;
 use maud::{Markup, html};
 use provision::Layout;
 use provision::observed::ObservedTopic;
-use topology::Topology;
+use topology::internal::ir::Topology;
 use topology::name::TopicName;
 
 use super::config;
 use super::size::Size;
 use crate::clock::now;
+use crate::internal::system::Comparison;
 use crate::poller::PolledState;
-use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
 use crate::{record_counts, scrape};
 

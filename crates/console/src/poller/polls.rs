@@ -6,8 +6,7 @@ use std::time::Instant;
 
 use provision::claims::CLAIMS_TOPIC;
 use provision::lag::GroupBacklog;
-use topology::Topology;
-use topology::ir::{FailureRole, Reading, Service, Then};
+use topology::internal::ir::{FailureRole, Reading, Service, Then, Topology};
 
 use super::{PolledState, Poller, lock};
 use crate::clock::now;

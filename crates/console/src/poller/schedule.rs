@@ -9,7 +9,7 @@ use tokio::time::timeout_at;
 
 use super::{NOT_READ_YET, PolledState, lock};
 use crate::freshness::{Freshness, Source};
-use crate::system::System;
+use crate::internal::system::System;
 
 /// How long a starting console waits for its first polls before it responds.
 const START_TIMEOUT: Duration = Duration::from_secs(10);

@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::{Routes, Shared, json_result};
 use crate::acls::decision::{self, PrincipalAccess};
 use crate::acls::{AclEntry, ClusterAcls, is_managed};
+use crate::internal::system::System;
 use crate::pages;
-use crate::system::System;
 use crate::ui::View;
 
 pub(super) fn router() -> Routes {

@@ -9,8 +9,8 @@ use monitoring::omission::Omission;
 
 use super::{Console, Routes, Shared, actions, json_result};
 use crate::action::{Action, ActionForm};
+use crate::internal::system::System;
 use crate::pages::dead_letters::{self, Queue};
-use crate::system::System;
 use crate::ui::View;
 
 pub(super) fn router() -> Routes {

@@ -7,8 +7,8 @@ use axum::routing::get;
 use provision::{Drift, Plan};
 
 use super::{Console, Routes, Shared, json_result};
+use crate::internal::system::System;
 use crate::pages;
-use crate::system::System;
 use crate::ui::View;
 
 pub(super) fn router() -> Routes {

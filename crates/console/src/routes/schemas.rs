@@ -7,9 +7,10 @@ use monitoring::SchemaFields;
 use serde::Deserialize;
 
 use super::{Console, Routes, Shared, json_result};
+use crate::internal::system::System;
 use crate::pages::schemas::{self, Tab};
-use crate::system::{System, Versions};
 use crate::ui::View;
+use monitoring::Versions;
 
 /// The versions that a request selects. The defaults are the latest version and the one before it.
 #[derive(Clone, Copy, Debug, Deserialize)]

@@ -10,12 +10,11 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use monitoring::StateRequest;
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::{Processor, Service};
+use topology::internal::ir::{Processor, Service, Topology};
 
 use super::{Console, Routes, Shared, json, json_result, not_found};
+use crate::internal::system::System;
 use crate::pages::service::{Fetched, Log, Snapshot, Tab};
-use crate::system::System;
 use crate::ui::{Tone, View};
 use crate::{document, pages};
 

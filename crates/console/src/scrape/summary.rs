@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::{Service, StageId};
+use topology::internal::ir::{Service, StageId, Topology};
 
 use super::{Counter, Counts, Exposition, Instance, Period};
 use crate::units::float;

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use monitoring::content::quoted;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::View;
 

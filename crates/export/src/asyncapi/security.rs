@@ -1,7 +1,7 @@
 //! Describes how clients authenticate with the brokers, as an AsyncAPI security scheme.
 
 use serde_json::{Value, json};
-use topology::ir::{Environment, OidcClient, SaslMechanism, TokenSource};
+use topology::internal::ir::{Environment, OidcClient, SaslMechanism, TokenSource};
 use topology::template::Template;
 
 use crate::login;

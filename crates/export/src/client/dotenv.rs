@@ -1,6 +1,6 @@
 //! Renders the environment variables of a service as a dotenv file, which a POSIX shell can also source.
 
-use topology::ir::Registry;
+use topology::internal::ir::Registry;
 use topology::template::Template;
 
 use super::{ClientSettings, service_variables};

@@ -1,6 +1,6 @@
 //! Renders client settings as librdkafka or Java properties.
 
-use topology::ir::{Side, SubjectNameStrategy};
+use topology::internal::ir::{Side, SubjectNameStrategy};
 
 use super::{
     ClientSettings, Property, Role, consumer, largest_record, librdkafka_producer, owned, transactional_id_prefix,
@@ -71,7 +71,7 @@ impl ClientSettings<'_> {
             notes.push(format!("Give each instance its own transactional.id that starts with {prefix}"));
         }
         for topic in self.topics() {
-            for side in [Side::Key, Side::Value].into_iter().filter(|side| self.topology.is_unframed(topic, *side)) {
+            for side in [Side::Key, Side::Value].into_iter().filter(|side| topic.is_unframed(*side)) {
                 notes.push(format!("A {} of {} is plain JSON, without a schema id.", side.as_str(), topic.name));
             }
             for side in [Side::Key, Side::Value] {
@@ -84,7 +84,7 @@ impl ClientSettings<'_> {
 }
 
 fn strategy_class(strategy: SubjectNameStrategy) -> String {
-    format!("io.confluent.kafka.serializers.subject.{}", crate::asyncapi::strategy(strategy))
+    format!("io.confluent.kafka.serializers.subject.{}", crate::internal::asyncapi::strategy(strategy))
 }
 
 fn render(notes: &[String], properties: &[Property], escaped: fn(&str) -> String) -> String {

@@ -4,7 +4,7 @@
 
 mod java;
 
-use topology::ir::{Registry, TokenSource};
+use topology::internal::ir::{Registry, TokenSource};
 
 use super::{ClientSettings, Property};
 use crate::login;

@@ -1,14 +1,15 @@
 //! Renders the Kafka Connect workers, and the container that creates the connectors.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Connect, SaslMechanism, SecurityProtocol};
+use topology::internal::ir::{Connect, SaslMechanism, SecurityProtocol};
 
 use super::container::add_resources;
 use super::{KAFKA, System, literal, script_labels};
-use crate::client::java_escaped;
 use crate::connect::{PORT, Workers, reference};
+use crate::internal::client::java_escaped;
+use crate::internal::dockerfile;
 use crate::login::{self, FileKind, LoginFile};
-use crate::{dockerfile, registration};
+use crate::registration;
 
 /// The script that creates the connectors, in its container.
 pub(super) const SCRIPT: &str = "/connectors/create.sh";

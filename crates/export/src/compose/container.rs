@@ -1,14 +1,15 @@
 //! Renders the containers of the services and the console.
 
-use codegen::crates::ServiceCrates;
+use codegen::internal::crates::ServiceCrates;
 use serde_json::{Value as Json, json};
-use topology::ir::{Service, Workload};
+use topology::internal::ir::{Service, Workload};
 
 use super::{System, literal};
 use crate::console::{self, Console};
 use crate::image::{image, named};
+use crate::internal::dockerfile;
 use crate::login::Client;
-use crate::{dockerfile, service};
+use crate::service;
 
 impl System<'_> {
     pub(super) fn service(&mut self, service: &Service, crates: Option<&ServiceCrates>) {

@@ -7,9 +7,10 @@ use topology::template::Template;
 
 use super::{System, connect, literal, required};
 use crate::connect::Workers;
+use crate::deployment::Deployment;
 use crate::login::{self, Client, FileKind, LoginFile};
 use crate::service::{self, SecretScope, Value, Variable};
-use crate::{Console, Deployment, Error, console, text};
+use crate::{Console, Error, console, text};
 
 /// This variable is optional, because only temporary AWS credentials have a session token.
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
@@ -29,7 +30,7 @@ impl System<'_> {
             variables.extend(self.credentials.http_token(self.topology, service));
         } else if client.is_console() {
             // The name of a Compose service resolves to all its replicas.
-            let host = |service: &topology::ir::Service| service.name.to_string();
+            let host = |service: &topology::internal::ir::Service| service.name.to_string();
             variables.extend(console::service_variables(self.topology, self.credentials, host));
             variables.extend(
                 self.workers

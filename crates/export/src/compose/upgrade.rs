@@ -6,17 +6,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use topology::ir::{Connect, Namespace, Service};
+use topology::internal::ir::{Connect, Namespace, Service};
 use topology::name::ConnectorName;
 use topology::yaml;
 
 use super::connect::SCRIPT;
 use super::{FILE, FIRST_BROKER_PORT, KAFKA, REGISTRY};
+use crate::Upgrade;
 use crate::connect::{DELETION, PORT};
+use crate::deployment::Deployment;
 use crate::service::{self, STATE};
 use crate::text::is_variable_name;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
-use crate::{Deployment, Upgrade};
 
 /// The image that copies a volume.
 const COPY_IMAGE: &str = "busybox:1.37";

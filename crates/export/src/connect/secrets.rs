@@ -2,7 +2,7 @@
 //!
 //! A wrong guess would break a working connector, so a value that only looks like a secret stays, with a warning.
 
-use topology::ir::{ConfigEntry, ConfigText, Connector};
+use topology::internal::ir::{ConfigEntry, ConfigText, Connector};
 
 use super::{Workers, reference};
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use topology::Topology;
-use topology::ir::{Connect, MavenArtifact, Plugin};
+use topology::internal::ir::{Connect, MavenArtifact, Plugin, Topology};
 
 use super::{BuildContext, containing, pattern};
 use crate::connect::unsupported;

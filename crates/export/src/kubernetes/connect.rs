@@ -4,13 +4,13 @@
 //! an existing resource.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Connector, Millicores, SecurityProtocol, Workload};
+use topology::internal::ir::{Connector, Millicores, SecurityProtocol, Workload};
 use topology::yaml::Document;
 
 use super::strimzi::API;
 use super::{Content, Namespace, System};
 use crate::connect::{PORT, Workers, reference, unsupported};
-use crate::dockerfile::connect::is_too_old;
+use crate::internal::dockerfile::connect::is_too_old;
 use crate::login::{self, Client, FileKind};
 use crate::service::{SecretScope, Value, Variable};
 use crate::{Error, name};

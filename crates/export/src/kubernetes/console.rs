@@ -4,7 +4,7 @@
 //! because it has their `part-of` label.
 
 use serde_json::json;
-use topology::ir::Service;
+use topology::internal::ir::Service;
 use topology::yaml::Document;
 
 use super::secrets::literal;

@@ -1,7 +1,7 @@
 //! Renders the kustomization, which makes the exported directory a base for Kustomize overlays.
 
 use serde_json::json;
-use topology::ir::Environment;
+use topology::internal::ir::Environment;
 use topology::yaml::Document;
 
 use crate::File;

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Port, Service};
+use topology::internal::ir::{Port, Service};
 use topology::yaml::Document;
 
 use super::{Content, System};

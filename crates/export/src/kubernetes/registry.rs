@@ -1,7 +1,7 @@
 //! Renders a schema registry for environments without an external one, and the Job that registers the schemas.
 
 use serde_json::{Map, Value as Json, json};
-use topology::ir::{Registry, TokenSource};
+use topology::internal::ir::{Registry, TokenSource};
 use topology::yaml::Document;
 
 use super::pod::{append, mount, mount_tmp, security_context};

@@ -3,7 +3,7 @@
 mod authentication;
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Service, Start};
+use topology::internal::ir::{Service, Start};
 use topology::yaml::Document;
 
 use super::{Content, System};

@@ -1,7 +1,7 @@
 //! Renders the pull secrets and the scheduling constraints of a pod.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{KubernetesSettings, Service, SpreadConstraint, Toleration};
+use topology::internal::ir::{KubernetesSettings, Service, SpreadConstraint, Toleration};
 use topology::source::Spanned;
 
 use super::System;

@@ -9,9 +9,10 @@ mod login;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
-use topology::Topology;
-use topology::access::{self, DeclaredAcl};
-use topology::ir::{Clients, Cluster, Environment, Limit, Quota, Security, SecurityProtocol, Trait, Usage};
+use topology::internal::access::{self, DeclaredAcl};
+use topology::internal::ir::{
+    Clients, Cluster, Environment, Limit, Quota, Security, SecurityProtocol, Topology, Trait, Usage,
+};
 use topology::name::PrincipalName;
 use topology::yaml::Document;
 

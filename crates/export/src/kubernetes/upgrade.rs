@@ -12,16 +12,17 @@ mod volumes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use topology::ir::Service;
-use topology::{Topology, yaml};
+use topology::internal::ir::{Service, Topology};
+use topology::yaml;
 
 use self::object::{ACTIVE, Object, PASSIVE, of_kinds};
 use super::kustomization::{self, is_kustomization};
 use super::{Content, Namespace, System};
 use crate::connect::DELETION;
+use crate::deployment::Deployment;
 use crate::resources::Resources;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
-use crate::{Deployment, Error, Upgrade, login, name};
+use crate::{Error, Upgrade, login, name};
 
 /// The resources of the previous export.
 #[derive(Default)]

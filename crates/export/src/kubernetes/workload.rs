@@ -4,7 +4,7 @@
 //! `SQLite` outbox has the only copy of its data, and is never deleted.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{Language, Medium, MemorySize, Millicores, Service};
+use topology::internal::ir::{Language, Medium, MemorySize, Millicores, Service};
 use topology::yaml::Document;
 
 use super::pod::{append, mount, mount_tmp};
@@ -160,7 +160,7 @@ impl System<'_> {
             mount(&mut pod, json!({ "name": "state", "mountPath": STATE }), None);
         }
         let mut metadata = json!({ "labels": self.labels(&client.name, service.noun()) });
-        if self.topology.serves_metrics(service) {
+        if service.serves_metrics() {
             metadata["annotations"] = json!({
                 "prometheus.io/scrape": "true",
                 "prometheus.io/port": service::http_port(service).map(|port| port.to_string()),
@@ -183,7 +183,7 @@ impl System<'_> {
         if let Some(path) = service::ready_path(service) {
             container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
         }
-        if self.topology.serves_metrics(service) {
+        if service.serves_metrics() {
             container["livenessProbe"] =
                 json!({ "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 });
             let has_spring = service.language() == Some(Language::Java)
@@ -197,7 +197,7 @@ impl System<'_> {
         if service::has_sqlite(service) {
             container["workingDir"] = STATE.into();
         }
-        container["resources"] = resources(service, self.topology.package_language(service));
+        container["resources"] = resources(service, service.package_language());
         container
     }
 }

@@ -5,8 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::{SubjectVersion, subject_relative_to};
+use topology::internal::ir::{SubjectVersion, Topology, subject_relative_to};
 
 use super::{Part, encoded, split, unless_registered};
 use crate::resources::Resources;

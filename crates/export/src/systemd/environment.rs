@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::ir::Cluster;
+use topology::internal::ir::Cluster;
 
 use super::{BROKERS, REGISTRY, System, quoted};
 use crate::login::{self, Client, FileKind, LoginFile};

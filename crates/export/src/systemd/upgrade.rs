@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::ir::{Namespace, Service};
+use topology::internal::ir::{Namespace, Service};
 
 use super::{BROKERS, REGISTRY, System, UNITS, suffix};
 use crate::resources::Resources;

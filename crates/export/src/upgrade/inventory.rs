@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::ir::{Cluster, Environment, Registry};
-use topology::{Topology, access};
+use topology::internal::access;
+use topology::internal::ir::{Cluster, Environment, Registry, Topology};
 
 use crate::resources::{Resources, SubjectSpec, TopicSpec};
 use crate::{File, name};

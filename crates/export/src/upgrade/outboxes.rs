@@ -1,8 +1,7 @@
 //! Records which services have `outbox: postgres`, because an export does not otherwise show that, and finds the
 //! outboxes that must be drained.
 
-use topology::Topology;
-use topology::ir::{Database, ServiceKind};
+use topology::internal::ir::{Database, ServiceKind, Topology};
 
 use super::Steps;
 use super::inventory::MARKER;

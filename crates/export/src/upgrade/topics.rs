@@ -1,7 +1,6 @@
 //! Finds the topic migrations that no exported file can perform: copying a renamed topic, and repartitioning state.
 
-use topology::Topology;
-use topology::ir::{Cluster, Environment, FlowTopic, Service, TopicId};
+use topology::internal::ir::{Cluster, Environment, FlowTopic, Service, TopicId, Topology};
 
 use super::{Inventory, Steps};
 use crate::resources::Resources;

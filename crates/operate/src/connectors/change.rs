@@ -5,14 +5,14 @@ use std::sync::LazyLock;
 use provision::connect::{ConnectClient, ConnectorOffset, ConnectorState, ConnectorStatus, reset_risk};
 use provision::internal::{LOST_DELETIONS, SERVER_LOCK, SnapshotScope, captures_changes, locks_server};
 use serde::{Deserialize, Serialize};
-use topology::ir::{ConfigText, ConnectorKind, Start};
+use topology::internal::ir::{ConfigText, ConnectorKind, Start};
 
 use super::control::{OwnedConnector, is_paused, missing};
 use super::{ConnectorHealth, ConnectorOperation, snapshot, sorted_offsets};
 use crate::FORMAT_VERSION;
-use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 
 const SKIP_RISK: &str = "It continues at the end of its topics, because its `auto.offset.reset` is `latest`. The records \
                          that it has not read yet are skipped.";

@@ -7,13 +7,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use provision::connect::{ConnectClient, ConnectorState, ConnectorStatus};
-use topology::ir::Connector;
+use topology::internal::ir::Connector;
 
 use super::ConnectorHealth;
-use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::operations::context::ClusterContext;
 
 /// How long the workers may take to act on a request.
 const TIMEOUT: Duration = Duration::from_secs(90);

@@ -11,8 +11,7 @@ use provision::Connection;
 use provision::log::LogRecord;
 use records::timestamp;
 use serde_json::Value;
-use topology::Topology;
-use topology::ir::{Connector, ConnectorKind, SourceTopicRole};
+use topology::internal::ir::{Connector, ConnectorKind, SourceTopicRole, Topology};
 
 use super::{ConnectorHealth, ConnectorSummary};
 use crate::failure::Failure;

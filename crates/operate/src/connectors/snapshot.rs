@@ -6,13 +6,13 @@ use std::time::Instant;
 
 use provision::internal::{SnapshotScope, StaleTables, TableSnapshot, forget_snapshots, stale_tables, take_snapshot};
 use serde::Serialize;
-use topology::ir::Connector;
+use topology::internal::ir::Connector;
 
 use super::control::missing;
 use super::{ConnectorListing, NAME_TAKEN, client, find, manifest};
-use crate::context::ClusterContext;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 use crate::{FORMAT_VERSION, interrupt};
 
 const PROGRESS_SECONDS: u64 = 5;
@@ -44,7 +44,7 @@ pub fn snapshot(
         return Err(Failure::usage(format!("connector `{name}` has no table `{unknown}`"))
             .help(format!("name some of its tables: {}", declared.join(", "))));
     }
-    let mut statuses = client(&context.connection)?.statuses_for(manifest(context)?)?;
+    let mut statuses = provision::internal::connector_statuses(&client(&context.connection)?, manifest(context)?)?;
     if statuses.remove(connector.name.as_str()).ok_or_else(|| missing(name))?.is_none() {
         return Err(Failure::findings(format!("cannot take a snapshot with `{name}`: {NAME_TAKEN}")));
     }

@@ -5,7 +5,7 @@ use records::document::document;
 use records::internal::{Described, RecordTypes, describe};
 use records::{Payload, Record};
 use serde_json::Value;
-use topology::ir::{self, Side};
+use topology::internal::ir::{self, Side};
 
 use super::{ClusterContext, payload};
 use crate::failure::Failure;
@@ -41,7 +41,7 @@ impl Decoded {
         record: &Record,
     ) -> Result<(Self, Value), Failure> {
         let Described { key, value, mut document } = describe(record, context.types(record), decoder)?;
-        let topic = context.topology().zip(context.origin(record));
+        let topic = context.manifest().zip(context.origin(record));
         let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
         let value_type = if has_several { decoder.value_type(record, context.types(record))? } else { None };
         if let Some(name) = &value_type {
@@ -63,15 +63,16 @@ impl Decoded {
 impl ClusterContext {
     /// A decoder that knows which topics have plain JSON keys.
     pub(crate) fn decoder<S: Schemas>(&self, schemas: S) -> Decoder<S> {
-        let topics = self.topology().into_iter().flat_map(|topology| {
-            topology.existing_topics().filter(move |topic| topology.is_unframed(topic, Side::Key))
-        });
+        let topics = self
+            .manifest()
+            .into_iter()
+            .flat_map(|topology| topology.existing_topics().filter(move |topic| topic.is_unframed(Side::Key)));
         Decoder::new(schemas).with_unframed_keys(topics.map(|topic| topic.name.to_string()).collect())
     }
 
     /// What the manifest declares about a record. A dead letter has the types of its original topic.
     pub(crate) fn types<'r>(&self, record: &'r Record) -> RecordTypes<'r> {
-        let (origin, own) = (self.origin(record), self.declared(&record.place.topic));
+        let (origin, own) = (self.origin(record), self.declared_topic(&record.place.topic));
         RecordTypes {
             topic: original_topic(record).unwrap_or(&record.place.topic),
             key: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Key)),
@@ -85,12 +86,14 @@ impl ClusterContext {
     /// Whether null is a value of a declared type.
     pub(crate) fn allows_null(&self, payload: ir::Payload) -> bool {
         payload == ir::Payload::Nothing
-            || self.topology().is_some_and(|topology| topology.null_encoding(payload).is_some())
+            || self.manifest().is_some_and(|topology| topology.null_encoding(payload).is_some())
     }
 
     /// The declared topic that a record was written to. For a dead letter, this is the topic of the original record.
     fn origin(&self, record: &Record) -> Option<&ir::Topic> {
-        original_topic(record).and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic))
+        original_topic(record)
+            .and_then(|topic| self.declared_topic(topic))
+            .or_else(|| self.declared_topic(&record.place.topic))
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use provision::Desired;
+use provision::internal::Desired;
 use provision::registry::{Client, Refusal};
 use records::Payload;
 use records::encode::Encoder;
@@ -12,8 +12,7 @@ use records::sample::Rng;
 use records::validation::ValidationError;
 use schema::Document;
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::{SchemaId, SchemaKind, Side, Topic};
+use topology::internal::ir::{SchemaId, SchemaKind, Side, Topic, Topology};
 
 use super::json_key::JsonKey;
 use super::key_subject::KeySubject;
@@ -78,7 +77,7 @@ impl Encoders {
     /// that subject does not exist.
     pub fn find(context: &ClusterContext, topic: &str, side: Side) -> Result<Self, Failure> {
         let default_subject = || format!("{topic}-{}", side.as_str());
-        let Some(declared) = context.declared(topic) else {
+        let Some(declared) = context.declared_topic(topic) else {
             let (subject, desired) = (default_subject(), Desired::default());
             let found = registered(context, &desired, (&subject, None), None)?;
             let choice = found.map(|(encoder, _)| {
@@ -90,16 +89,16 @@ impl Encoders {
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
             return Ok(Self::of(vec![choice]));
         };
-        if let Some(topology) = context.topology().filter(|topology| topology.is_unframed(declared, side)) {
+        if let Some(topology) = context.manifest().filter(|_| declared.is_unframed(side)) {
             return Self::declared(topology, declared, side, &BTreeMap::new()).map_err(|error| {
                 Failure::findings(format!("cannot encode the {}s of `{topic}`", side.as_str())).because(&error)
             });
         }
-        let subjects = context.topology().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
+        let subjects = context.manifest().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
         if subjects.is_empty() {
             return Ok(Self::of(vec![Choice::plain(payload(declared, side))]));
         }
-        let desired = context.topology().map(Desired::of).unwrap_or_default();
+        let desired = context.manifest().map(Desired::of).unwrap_or_default();
         let (mut choices, mut unapplied) = (Vec::new(), Vec::new());
         for (subject, message, name, encoding) in subjects {
             let unregistered = || {
@@ -138,7 +137,7 @@ impl Encoders {
             let document = Document::clone(&topology[schema].document);
             let encoder =
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
-            let encoder = if topology.is_unframed(topic, side) { encoder.without_framing() } else { encoder };
+            let encoder = if topic.is_unframed(side) { encoder.without_framing() } else { encoder };
             Ok(Choice {
                 subject,
                 name: simple_name(topology, schema),
@@ -325,14 +324,18 @@ fn registered(
     let client = Client::of(endpoint, &context.connection)?;
     let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
     let pinned = context
-        .topology()
+        .manifest()
         .zip(keys_of)
-        .and_then(|(topology, topic)| topology.key_version(topic).zip(KeySubject::of(&client, topology, topic)));
+        .and_then(|(topology, topic)| topic.key_version().zip(KeySubject::of(&client, topology, topic)));
     // The copy of an external topic's schema may be older than the version that its owner writes.
     let follows_owner = pinned.is_none()
         && !desired.subjects.contains_key(subject)
         && desired.external.topics.values().any(|topic| topic.subjects.contains(subject));
-    let declared = if follows_owner { None } else { client.declared_in(desired, subject).map_err(refused)? };
+    let declared = if follows_owner {
+        None
+    } else {
+        provision::internal::declared_version(&client, desired, subject).map_err(refused)?
+    };
     let is_declared = declared.is_some();
     let version = if is_declared { declared } else { client.latest(subject).map_err(refused)? };
     let Some(mut version) = version else { return Ok(None) };

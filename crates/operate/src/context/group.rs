@@ -7,8 +7,7 @@ use provision::GroupStatus;
 use records::offsets::Position;
 use records::partitions::PartitionId;
 use schema::suggest::nearest;
-use topology::Topology;
-use topology::ir::{Connector, FailureRole, Processor, Service, Start};
+use topology::internal::ir::{Connector, FailureRole, Processor, Service, Start, Topology};
 use topology::name::GroupId;
 
 use super::ClusterContext;
@@ -91,23 +90,23 @@ impl ClusterContext {
 
     /// Like [`Self::owners`], followed by every sink connector.
     fn owners_and_sinks(&self) -> Vec<Owner> {
-        let sinks = self.topology().into_iter().flat_map(Topology::sinks);
+        let sinks = self.manifest().into_iter().flat_map(Topology::sinks);
         let sinks = sinks.map(|(sink, group)| Owner { service: Some(sink.name.to_string()), group });
         self.owners().into_iter().chain(sinks).collect()
     }
 
     /// The sink connector that uses a group, if the manifest declares it.
     pub(crate) fn sink_of(&self, owner: &Owner) -> Option<&Connector> {
-        self.topology()?.sink_of_group(owner.group.as_str())
+        self.manifest()?.sink_of_group(owner.group.as_str())
     }
 
     /// Resolves the name of a service or a sink connector, or a group id, without checking that the group exists.
     pub fn owner(&self, name: &str) -> Result<Owner, Failure> {
         let (owners, connector) =
-            (self.owners_and_sinks(), self.topology().and_then(|topology| topology.connector(name)));
+            (self.owners_and_sinks(), self.manifest().and_then(|topology| topology.connector(name)));
         let full_name = connector.map_or(name, |connector| connector.name.as_str());
         let named = owners.iter().find(|owner| owner.name() == full_name);
-        let id = self.topology().map_or_else(|| name.to_owned(), |topology| topology.group_on_cluster(name));
+        let id = self.manifest().map_or_else(|| name.to_owned(), |topology| topology.group_on_cluster(name));
         if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == id)) {
             return Ok(owner.clone());
         }
@@ -146,11 +145,11 @@ impl ClusterContext {
     }
 
     fn services(&self) -> &[Service] {
-        self.topology().map_or(&[], |topology| &topology.services)
+        self.manifest().map_or(&[], |topology| &topology.services)
     }
 
     fn unknown(&self, name: &str) -> Failure {
-        if let Some(Err(absent)) = self.topology().map(|topology| super::require_in_environment(topology, name)) {
+        if let Some(Err(absent)) = self.manifest().map(|topology| super::require_in_environment(topology, name)) {
             return absent;
         }
         let owners = self.owners_and_sinks();
@@ -163,15 +162,11 @@ impl ClusterContext {
         }
     }
 
-    pub(crate) fn has_generated_code(&self, service: &Service) -> bool {
-        self.topology().is_some_and(|topology| topology.has_generated_code(service))
-    }
-
     /// Fails for a service without generated code, because it reads no retry topic, even if an earlier version of the
     /// service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
-        let mut others = self.services().iter().filter(|service| !self.has_generated_code(service));
-        let is_sink = self.topology().is_some_and(|topology| topology.connector(name).is_some());
+        let mut others = self.services().iter().filter(|service| !service.has_generated_code());
+        let is_sink = self.manifest().is_some_and(|topology| topology.connector(name).is_some());
         if !is_sink && others.all(|service| service.name.as_str() != name) {
             return Ok(());
         }
@@ -206,7 +201,7 @@ impl ClusterContext {
         let service = self.service_of(&owner);
         let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
         let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
-        let (topics, sink) = (self.source_topics(&owner), self.topology().zip(self.sink_of(&owner)));
+        let (topics, sink) = (self.source_topics(&owner), self.manifest().zip(self.sink_of(&owner)));
         let known: BTreeSet<String> = topics.iter().cloned().chain(self.internal_topics(service)).collect();
         let committed_topics = committed.keys().map(|(topic, _)| topic);
         let mut partitions = Vec::new();
@@ -232,12 +227,12 @@ impl ClusterContext {
     fn source_topics(&self, owner: &Owner) -> BTreeSet<String> {
         let of_service = self.service_of(owner).into_iter().flat_map(Service::reads_as_group).map(|topic| topic.value);
         let of_sink = self.sink_of(owner).into_iter().flat_map(Connector::reads).map(|topic| topic.value);
-        of_service.chain(of_sink).filter_map(|topic| Some(self.topology()?[topic].name.to_string())).collect()
+        of_service.chain(of_sink).filter_map(|topic| Some(self.manifest()?[topic].name.to_string())).collect()
     }
 
     /// The retry and repartition topics that a service reads.
     pub(crate) fn internal_topics(&self, service: Option<&Service>) -> Vec<String> {
-        let Some((service, topology)) = service.zip(self.topology()) else { return Vec::new() };
+        let Some((service, topology)) = service.zip(self.manifest()) else { return Vec::new() };
         let failed =
             topology.failure_topics(service).into_iter().filter(|topic| topic.role != FailureRole::DeadLetters);
         let repartition = topology.flow_topics(service).into_iter().filter(|topic| !topic.role.is_changelog());

@@ -9,9 +9,8 @@ mod tests;
 use codec::dynamic::whole_number;
 use records::validation::ValidationError;
 use serde_json::{Map, Value};
-use topology::Topology;
-use topology::ir::SchemaId;
-use topology::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
+use topology::internal::ir::{SchemaId, Topology};
+use topology::internal::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
 
 /// The limit on nested named types, which ends the recursion of a union that is its own branch.
 const MAX_DEPTH: usize = 256;
@@ -29,7 +28,7 @@ impl JsonKey {
     /// The type of a schema; `None` unless it is a JSON Schema.
     pub(crate) fn of(topology: &Topology, schema: SchemaId) -> Option<Self> {
         let schema::Document::Json(_) = &*topology[schema].document else { return None };
-        let types = JsonTypes::new(topology);
+        let types = topology.json_types();
         Some(Self { root: types.root_id(schema)?, types })
     }
 

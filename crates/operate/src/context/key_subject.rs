@@ -2,9 +2,8 @@
 
 use provision::plan::Problem;
 use provision::registry::{Client, Refusal, SchemaVersion};
-use topology::Topology;
-use topology::compatibility::encodes_like;
-use topology::ir::{Payload, Schema, Topic};
+use topology::internal::compatibility::encodes_like;
+use topology::internal::ir::{Payload, Schema, Topic, Topology};
 
 use super::schemas;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::ir::{Input, Service, StageId};
+use topology::internal::ir::{Input, Service, StageId};
 
 use super::{ClusterContext, Owner};
 
@@ -10,7 +10,7 @@ impl ClusterContext {
     /// The input topics of a stateful processor's stateless sub-topologies. Only their dead letters can be replayed.
     /// `None` if the service is not a stateful processor.
     pub(crate) fn stateless_inputs(&self, owner: &Owner) -> Option<BTreeSet<String>> {
-        let (topology, service) = self.topology().zip(self.service_of(owner))?;
+        let (topology, service) = self.manifest().zip(self.service_of(owner))?;
         let processor = service.processor().filter(|processor| processor.has_state())?;
         let internal = topology.flow_topics(service);
         let name = |input: Input| match input {
@@ -25,7 +25,7 @@ impl ClusterContext {
     pub(crate) fn reaches_state(&self, owner: &Owner, topic: &str) -> bool {
         let Some(stateless) = self.stateless_inputs(owner) else { return false };
         let processor = self.service_of(owner).and_then(Service::processor);
-        let is_upstream = self.topology().zip(processor).is_some_and(|(topology, processor)| {
+        let is_upstream = self.manifest().zip(processor).is_some_and(|(topology, processor)| {
             let stateful =
                 (0..processor.flow.len()).map(StageId).filter(|id| processor.stage(*id).operation.has_state());
             stateful.flat_map(|id| processor.sources(id)).any(|source| topology[source].name.as_str() == topic)
@@ -35,6 +35,6 @@ impl ClusterContext {
 
     /// The service that uses a group, if the manifest declares it.
     pub(crate) fn service_of(&self, owner: &Owner) -> Option<&Service> {
-        self.topology()?.services.iter().find(|service| Some(service.name.as_str()) == owner.service.as_deref())
+        self.manifest()?.services.iter().find(|service| Some(service.name.as_str()) == owner.service.as_deref())
     }
 }

@@ -6,8 +6,7 @@ use std::path::Path;
 use database::internal::{Catalog, ColumnChange, Finding, Impact, Part};
 use heck::ToUpperCamelCase as _;
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::{CapturedTable, Connector};
+use topology::internal::ir::{CapturedTable, Connector, Topology};
 use worktree::Files;
 
 use super::{DatabaseFinding, UNREACHABLE_HELP, catalogs, sources};

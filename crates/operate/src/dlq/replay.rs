@@ -13,8 +13,7 @@ use serde::Serialize;
 use super::{DeadLetterQueue, DlqFilter, needs_state};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::{interrupt, log};
 
 /// Which dead letters to replay, and how.
 #[derive(Clone, Copy, Debug, Default)]
@@ -105,7 +104,7 @@ impl DeadLetterQueue<'_> {
             let why = format!("retry topic `{}` does not exist", self.owner.retry_topic());
             return Err(refusal(&why).help("run `topology apply` to create it"));
         }
-        let mut services = self.context.topology().into_iter().flat_map(|topology| &topology.services);
+        let mut services = self.context.manifest().into_iter().flat_map(|topology| &topology.services);
         if services.any(|service| service.is_aggregate() && service.name.as_str() == name) {
             return Err(refusal("an aggregate processes its commands in order").help(format!(
                 "inspect them with `topology dlq show {name}`, and resend those that still apply with `topology \

@@ -2,8 +2,7 @@
 
 use records::dlq_headers::DeadLetterHeaders;
 use records::{Place, Record};
-use topology::Topology;
-use topology::ir::Connector;
+use topology::internal::ir::{Connector, Topology};
 
 use crate::failure::Failure;
 

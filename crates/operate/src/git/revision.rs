@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::rc::Rc;
 
-use topology::load::{DirectoryEntry, ProjectFiles};
+use topology::internal::load::{DirectoryEntry, ProjectFiles};
 
 use super::{check_revision, command, run};
 use crate::failure::Failure;

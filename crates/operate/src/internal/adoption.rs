@@ -3,12 +3,12 @@
 use codec::admin::Reply;
 use codec::internal::adoption::{AdoptRequest, Adoption};
 use serde::Serialize;
-use topology::ir::{Processor, Service};
+use topology::internal::ir::{Processor, Service};
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
+use crate::operations::program::{Progress, ServiceProgram};
 use crate::pause::{ChangeOptions, while_inactive};
-use crate::program::{Progress, ServiceProgram};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// The report of `topology processors adopt`.

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use provision::Plan;
 use provision::claims::Claimed;
-use topology::Topology;
-use topology::ir::{Granted, Side};
+use topology::internal::ir::{Granted, Side, Topology};
 
 /// One line of text for each affected service and principal.
 #[derive(Debug)]

@@ -6,7 +6,7 @@ use provision::Connection;
 use provision::connection::{RegistryEndpoint, Timeouts, Url, bootstrap_servers, filled_url, registry_url};
 use provision::internal::hosted_on;
 use provision::registry::Client;
-use topology::ir::{Cluster, Environment, Registry, Topology};
+use topology::internal::ir::{Cluster, Environment, Registry, Topology};
 
 use crate::failure::Failure;
 use crate::internal::local::{Endpoints, running, worker};
@@ -81,7 +81,12 @@ fn with_profile(connection: Connection, environment: &Environment) -> Connection
 pub fn with_workers(connection: Connection, project: &Project, environment: &Environment) -> Connection {
     let Some(topology) = &project.topology else { return connection };
     let local_url = worker::url(project, environment);
-    connection.with_connect((topology, environment), (&project.root, local_url.as_deref()), lookup)
+    provision::internal::with_connect(
+        connection,
+        (topology, environment),
+        (&project.root, local_url.as_deref()),
+        lookup,
+    )
 }
 
 /// The connection to a cluster that the command line names, without a manifest.

@@ -30,10 +30,10 @@ pub use self::actions::{ActionTracker, Mode, invalid, parse};
 pub use self::changes::Comparison;
 pub use self::manifest::Loaded;
 use self::reassignment::Reassignment;
-use crate::connectors::SourceProgress;
 use crate::failure::Failure;
 use crate::log::lag::observe_backlogs;
-use crate::monitor::{DlqCounts, LagHistory, ServiceAddress};
+use crate::operations::connectors::SourceProgress;
+use crate::operations::monitor::{DlqCounts, LagHistory, ServiceAddress};
 
 /// The error message for a request that needs `topology up` while it is not running.
 const UP_EXITED: &str = "`topology up` is not running";
@@ -94,7 +94,7 @@ impl Backend {
     /// The names of the topology and its environment, or else the bootstrap servers.
     pub fn place(&self) -> String {
         let loaded = self.loaded();
-        match (loaded.context.topology(), &loaded.environment) {
+        match (loaded.context.manifest(), &loaded.environment) {
             (Some(topology), Some(environment)) if !self.config.is_overridden => {
                 format!("{} on {}", topology.name, environment.name)
             }
@@ -106,7 +106,7 @@ impl Backend {
     pub fn title(&self) -> String {
         let loaded = self.loaded();
         let first = loaded.context.connection.bootstrap_servers.first().and_then(|servers| servers.split(',').next());
-        match (loaded.context.topology(), first) {
+        match (loaded.context.manifest(), first) {
             (None, Some(server)) => format!("Kafka on {server}"),
             (Some(topology), Some(server)) if self.config.is_overridden => format!("{} on {server}", topology.name),
             _ => self.place(),
@@ -115,7 +115,11 @@ impl Backend {
 
     /// Samples the processes, the lag and the topic sizes.
     pub fn sample(&self) -> (Sample, LagReport) {
-        let (topology, state, poller) = (self.loaded().context.topology.clone(), self.state(), self.poller.clone());
+        let (topology, state, poller) = (
+            self.loaded().context.topology.as_deref().map(topology::internal::unshare).cloned(),
+            self.state(),
+            self.poller.clone(),
+        );
         let failure = lock(&self.reassignment).failure();
         self.request(async move {
             let processes = async { Some(Status::observe(state?).await) };
@@ -181,7 +185,7 @@ impl Backend {
     fn state(&self) -> Option<State> {
         let loaded = self.loaded();
         let environment = loaded.environment.as_ref().filter(|_| !self.config.is_overridden)?;
-        let state = crate::local::state(loaded.context.folder.as_ref()?).ok()??;
+        let state = crate::operations::processes::state(loaded.context.folder.as_ref()?).ok()??;
         (state.environment == environment.name.as_str()).then_some(state)
     }
 

@@ -7,10 +7,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use launch::status::Status;
 use provision::lag::{GroupBacklog, Progress, Verdict};
-use provision::{Connection, GroupStatus, Subscription};
+use provision::{Connection, GroupStatus};
 use serde::Deserialize;
 use serde_json::Value;
-use topology::Topology;
+use topology::internal::ir::Topology;
 use ureq::Agent;
 
 use crate::internal::local::console::{PROCESS, TOKEN};
@@ -45,7 +45,7 @@ struct ObservedPartition {
 
 /// Polls and assesses the groups of the services and the sink connectors.
 pub async fn observe(connection: &Connection, topology: &Topology) -> Result<Vec<AssessedGroup>, provision::Error> {
-    let (groups, report) = provision::lag::backlogs(connection, &Subscription::all(topology)).await?;
+    let (groups, report) = provision::lag::backlogs(connection, &provision::internal::subscriptions(topology)).await?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let (now_ms, delayed) = (u64::try_from(now.as_millis()).unwrap_or(u64::MAX), delayed(topology));
     let assess = |(status, mut backlog): AssessedGroup| {

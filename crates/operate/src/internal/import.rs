@@ -11,9 +11,10 @@ mod sampling;
 
 use std::collections::BTreeMap;
 
+use provision::Connection;
+use provision::internal::Observed;
 use provision::observed::ObservedTopic;
 use provision::plan::{KEPT_CONFIG, is_internal};
-use provision::{Connection, Observed};
 use topology::import::{FoundTopic, Place};
 
 pub use self::registry::{catalog, partial_catalog, subject_names};

@@ -1,7 +1,7 @@
 //! Identifies the manifest and the user behind a change, for the run history that the cluster stores.
 
 use provision::{Invocation, Purpose};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 /// Describes a run of this manifest by the current user.
 pub fn invocation(topology: &Topology, purpose: Purpose) -> Invocation {

@@ -1,7 +1,7 @@
 //! Reads the passwords of users from variables and files, only when a plan needs them.
 
 use provision::{Passwords, Plan};
-use topology::ir::PasswordSource;
+use topology::internal::ir::PasswordSource;
 
 use crate::failure::Failure;
 use crate::internal::project::{self, Project};

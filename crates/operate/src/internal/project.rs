@@ -5,14 +5,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use topology::ir::{Date, Environment};
+use topology::internal::ir::{Date, Environment, Topology};
+use topology::internal::{check_without_levels, is_denied, share, with_levels};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology, UPDATES_AS_RECORDS};
+use topology::{Diagnostic, POLICY_VIOLATION, Severity, UPDATES_AS_RECORDS};
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 pub use crate::files::{OnDisk, check_paths, read_file, refused};
+use crate::operations::context::ClusterContext;
 
 const MANIFEST: &str = "topology.yaml";
 
@@ -26,6 +27,8 @@ pub struct Project {
     pub sources: Sources,
     /// Sorted by location.
     pub diagnostics: Vec<Diagnostic>,
+    /// The diagnostics that are errors only because of their lint level.
+    denied: Vec<Diagnostic>,
     /// The valid parts of the manifest, with the values of the selected environment.
     pub topology: Option<Topology>,
 }
@@ -43,40 +46,47 @@ impl Project {
             Failure::usage(format!("the manifest `{}` could not be read", manifest.display())).because(&error)
         })?;
         let root = folder_of(&manifest)?;
-        let mut loaded = topology::load_project(&manifest.display().to_string(), text, &OnDisk(&root));
+        let mut loaded = topology::internal::load::load_project(&manifest.display().to_string(), text, &OnDisk(&root));
         if let Some(topology) = &mut loaded.topology {
-            topology::rust::internal::read_lock(topology, &OnDisk(&root));
+            topology::internal::rust::read_lock(topology, &OnDisk(&root));
         }
-        let diagnostics = topology::check_on(&loaded, today());
+        let mut diagnostics = check_without_levels(&loaded, today());
+        let mut denied = Vec::new();
         if let Some(topology) = &mut loaded.topology {
+            denied = with_levels(topology, diagnostics.iter().filter(|it| is_denied(topology, it)).cloned().collect());
+            diagnostics = with_levels(topology, diagnostics);
             let selected = topology.environment(environment).map(|environment| environment.name.clone());
             topology.select(selected.as_ref().map(EnvironmentName::as_str));
         }
         let manifest = PathBuf::from(manifest.file_name().unwrap_or(OsStr::new(MANIFEST)));
-        Ok(Self { root, manifest, sources: loaded.sources, diagnostics, topology: loaded.topology })
+        Ok(Self { root, manifest, sources: loaded.sources, diagnostics, denied, topology: loaded.topology })
     }
 
     /// Adds the topology, the environment name and the local state directory to a cluster context.
     pub fn attach(&self, context: &mut ClusterContext, environment: Option<String>) {
-        context.topology = self.topology.clone().map(Arc::new);
+        context.topology = self.topology.clone().map(Arc::new).map(share);
         context.environment = environment;
         context.folder = Some(launch::folder::Project::new(&self.root));
     }
 
-    /// Whether the manifest has any error, including policy violations.
+    /// Whether the manifest has any error, including policy violations and denied warnings.
     pub fn has_errors(&self) -> bool {
         self.topology.is_none() || self.diagnostics.iter().any(|found| found.severity == Severity::Error)
     }
 
     /// Returns the topology if it can run, or else reports every finding. Used by commands that change something.
-    ///
-    /// Policy violations are tolerated, so that an exemption that expires overnight does not block operations.
     pub fn checked(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
-        let is_fatal = |found: &Diagnostic| found.severity == Severity::Error && found.code != POLICY_VIOLATION;
-        self.topology.as_ref().filter(|_| !self.diagnostics.iter().any(is_fatal)).ok_or_else(|| self.refusal(reporter))
+        self.topology.as_ref().filter(|_| self.fatal_errors().next().is_none()).ok_or_else(|| self.refusal(reporter))
     }
 
-    /// Returns the topology if it can run and violates no policy. Commands that plan or export call this.
+    /// The errors with which the topology cannot run. Policy violations and denied warnings are not among them, so that
+    /// an exemption that expires overnight, or a new warning of a later release, does not block operations.
+    pub fn fatal_errors(&self) -> impl Iterator<Item = &Diagnostic> {
+        let errors = self.diagnostics.iter().filter(|found| found.severity == Severity::Error);
+        errors.filter(|found| found.code != POLICY_VIOLATION && !self.denied.contains(found))
+    }
+
+    /// Returns the topology if it has no error of any kind. Commands that plan or export call this.
     pub fn compliant(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
         self.topology.as_ref().filter(|_| !self.has_errors()).ok_or_else(|| self.refusal(reporter))
     }

@@ -9,17 +9,18 @@ use std::time::{Duration, Instant};
 use codec::internal::savepoint::{self, GroupTopics, ProcessorGroup as _, SavepointError};
 use launch::state::{Phase, State};
 use launch::supervisor::Action;
-use topology::ir::{Processor, Service};
+use topology::internal::ir::{Processor, Service};
 
-use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::internal::connect::{self, Overrides};
 use crate::internal::local::running;
 use crate::internal::project::Project;
+use crate::interrupt;
+use crate::operations::context::{ClusterContext, Group};
+use crate::operations::processes;
 use crate::savepoint::Savepoint;
 use crate::savepoint::clients::{GroupClient, failed};
-use crate::{interrupt, local};
 
 /// Covers two waits for an idle partition with the default `max_producer_delay`.
 const TIMEOUT: Duration = Duration::from_secs(25);
@@ -99,7 +100,7 @@ fn stop(
         )));
         None
     })?;
-    local::control(context.folder.as_ref()?, Action::Stop, &processes, observer).ok().map(|_| processes)
+    processes::control(context.folder.as_ref()?, Action::Stop, &processes, observer).ok().map(|_| processes)
 }
 
 fn drain_if_busy(

@@ -5,9 +5,8 @@ use std::time::Instant;
 
 use monitoring::Sample;
 use provision::lag::LagReport;
-use provision::{ClusterPoller, GroupStatus, Subscription};
-use topology::Topology;
-use topology::ir::{FailureRole, Service, ServiceKind};
+use provision::{ClusterPoller, GroupStatus};
+use topology::internal::ir::{FailureRole, Service, ServiceKind, Topology};
 
 /// Takes one sample. The caller fills in `processes` and `failure`.
 pub async fn observe_lag(poller: &ClusterPoller, topology: Option<&Topology>) -> Sample {
@@ -16,7 +15,7 @@ pub async fn observe_lag(poller: &ClusterPoller, topology: Option<&Topology>) ->
 
 /// Like [`observe_lag`], with what the log shows about the groups and the topics.
 pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&Topology>) -> (Sample, LagReport) {
-    let subscriptions = topology.map(Subscription::all).unwrap_or_default();
+    let subscriptions = topology.map(provision::internal::subscriptions).unwrap_or_default();
     let topics = topology.into_iter().flat_map(Topology::topics).map(|(_, topic)| topic.name.to_string());
     let (topics, start): (Vec<String>, _) = (topics.collect(), Instant::now());
     let (groups, report) = match poller.poll_lag(&subscriptions, &topics).await {

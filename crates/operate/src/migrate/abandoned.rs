@@ -2,14 +2,14 @@
 
 use provision::Plan;
 use provision::plan::Notice;
-use topology::ir::Service;
+use topology::internal::ir::Service;
 
 use super::StoreReport;
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::backlog;
-use crate::plan::abandoned::SUFFIXES;
+use crate::operations::context::{ClusterContext, Group};
+use crate::operations::plan::abandoned::SUFFIXES;
 
 /// A report for the stage of each such topic.
 pub(super) fn reports(plan: &Plan, service: &Service) -> Vec<StoreReport> {

@@ -23,15 +23,14 @@ use provision::Plan;
 use provision::plan::Notice;
 use records::Writer;
 use records::write::NewRecord;
-use topology::Topology;
-use topology::compatibility::internal::{PathChange, PathEdit, PathStart};
-use topology::ir::Cluster;
+use topology::internal::compatibility::{PathChange, PathEdit, PathStart};
+use topology::internal::ir::{Cluster, Topology};
 
-use crate::context::ClusterContext;
 use crate::event::Observer;
 use crate::failure::Failure;
-use crate::plan::migration::needs_savepoint;
-use crate::plan::paths;
+use crate::operations::context::ClusterContext;
+use crate::operations::plan::migration::needs_savepoint;
+use crate::operations::plan::paths;
 use crate::{flow_records, interrupt};
 
 /// A change of paths that has been planned, but not started.

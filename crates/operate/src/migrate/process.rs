@@ -17,7 +17,7 @@ use tokio::sync::oneshot;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::program::ServiceProgram;
+use crate::operations::program::ServiceProgram;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a cancelled process may take to abort its transaction and delete its files, before it is killed.

@@ -15,10 +15,10 @@ use tokio::time::timeout;
 
 use super::decoding::RecordDecoder;
 use super::unread::unreadable_dead_letters;
-use crate::context::ClusterContext;
 use crate::dlq::{DeadLetterQueue, DlqFilter};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::operations::context::ClusterContext;
 
 /// How many of the latest dead letters of each service are decoded.
 const MAX_SHOWN: usize = 20;

@@ -16,11 +16,11 @@ use schema::Document;
 use serde::Serialize;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use topology::ir::Side;
+use topology::internal::ir::Side;
 
 use super::schema_versions::SchemaVersions;
-use crate::context::{ClusterContext, Decoded, RegistrySchemas};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Decoded, RegistrySchemas};
 
 /// Decodes records, and caches their schemas.
 pub(super) struct RecordDecoder<'a> {

@@ -17,15 +17,13 @@ use records::partitioner::partition_of;
 use records::read::Range;
 use serde_json::Value;
 use tokio::time::timeout;
-use topology::Topology;
-use topology::ir::{Service, Side};
+use topology::internal::ir::{Service, Side, Topology};
 
 use super::decoding::RecordDecoder;
-use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
-use crate::program::ServiceProgram;
+use crate::operations::context::{ClusterContext, Encoders, VALUE_TYPE};
+use crate::operations::program::ServiceProgram;
+use crate::{interrupt, log};
 
 /// The maximum number of events in a history.
 const MAX_EVENTS: usize = 100;
@@ -50,7 +48,7 @@ pub fn entity_history(
     id: &str,
 ) -> Result<EntityHistory, Failure> {
     let unknown = || Failure::usage(format!("the manifest has no aggregate `{aggregate}`"));
-    let topology = context.topology().ok_or_else(unknown)?;
+    let topology = context.manifest().ok_or_else(unknown)?;
     let service = topology.services.iter().find(|service| service.is_aggregate() && service.name.as_str() == aggregate);
     let service = service.ok_or_else(unknown)?;
     let topic = topology[service.writes().next().ok_or_else(unknown)?.value].name.as_str();

@@ -14,11 +14,10 @@ use tokio::time::timeout;
 use topology::name::TopicName;
 
 use super::decoding::{RecordDecoder, size};
-use crate::context::ClusterContext;
 use crate::dlq::DeadLetterQueue;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::operations::context::ClusterContext;
+use crate::{interrupt, log};
 
 /// The time limits for reading one queue, in the overview of all services and on the page of one service.
 const OVERVIEW_TIMEOUT: Duration = Duration::from_secs(3);

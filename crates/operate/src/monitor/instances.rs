@@ -11,8 +11,7 @@ use std::time::{Duration, Instant};
 
 use launch::proc::identity::Identity;
 use launch::state::{ProcessRecord, State};
-use topology::Topology;
-use topology::ir::Port;
+use topology::internal::ir::{Port, Topology};
 
 /// How long host names may take to resolve.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -108,10 +107,7 @@ impl Directory<'_> {
     /// The target for a running process of a service that serves the runtime's metrics.
     fn supervised(&self, process: &ProcessRecord) -> Option<Target> {
         let name = process.service.as_deref().filter(|_| process.identity.is_some_and(Identity::is_alive))?;
-        self.topology
-            .services
-            .iter()
-            .find(|service| service.name.as_str() == name && self.topology.serves_metrics(service))?;
+        self.topology.services.iter().find(|service| service.name.as_str() == name && service.serves_metrics())?;
         let port = process.ports.iter().find(|port| port.label == Port::HTTP)?;
         Some(Target {
             service: name.to_owned(),

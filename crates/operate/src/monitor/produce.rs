@@ -5,8 +5,8 @@ use records::{NewRecord, Place, Record, timestamp};
 use serde_json::{Value, json};
 
 use super::decoding::RecordDecoder;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 use crate::topic::{ProduceOptions, TopicProducer};
 
 /// A generated record with a `key` and a `value` that match the schemas of a topic.

@@ -24,10 +24,10 @@ use provision::log::LogClient;
 use self::criteria::Criteria;
 use self::range::ScanRange;
 use self::topic::TopicProgress;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::scan::{self as log_scan, LogScan};
+use crate::operations::context::ClusterContext;
 
 /// The interval between progress reports.
 const REPORT_INTERVAL: Duration = Duration::from_millis(200);

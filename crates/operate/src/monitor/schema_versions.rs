@@ -9,9 +9,9 @@ use provision::Connection;
 use provision::internal::version_by_id;
 use provision::registry::Client;
 use serde_json::{Value, json};
-use topology::ir::Side;
+use topology::internal::ir::Side;
 
-use crate::context::ClusterContext;
+use crate::operations::context::ClusterContext;
 
 /// Caches the versions of subjects.
 pub(super) struct SchemaVersions {
@@ -29,10 +29,11 @@ impl SchemaVersions {
 
     /// The `subject` and `version` of a schema, if one of the topic's subjects has it.
     pub(super) fn find(&mut self, context: &ClusterContext, topic: &str, side: Side, id: u64) -> Option<Value> {
-        let declared = context.topology().zip(context.declared(topic)).into_iter().flat_map(|(topology, topic)| {
-            let schemas = topology.named(topic, side).into_iter();
-            schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
-        });
+        let declared =
+            context.manifest().zip(context.declared_topic(topic)).into_iter().flat_map(|(topology, topic)| {
+                let schemas = topology.named(topic, side).into_iter();
+                schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
+            });
         declared.chain([format!("{topic}-{}", side.as_str())]).find_map(|subject| {
             let version = self.version(&subject, id.try_into().ok()?)?;
             Some(json!({ "subject": subject, "version": version }))

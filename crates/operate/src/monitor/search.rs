@@ -11,7 +11,7 @@ use monitoring::{RecordQuery, SearchResult};
 use serde_json::Value;
 
 use super::scan::search_topics;
-use crate::context::ClusterContext;
+use crate::operations::context::ClusterContext;
 
 const MAX_RECORDS: usize = 100;
 

@@ -11,8 +11,8 @@ use serde_json::json;
 use similar::TextDiff;
 
 use super::fields;
-use crate::context::document;
 use crate::failure::Failure;
+use crate::operations::context::document;
 use crate::schema_diff::SchemaDiff;
 
 /// The total time limit for fetching compatibility levels, which takes one request for each subject.

@@ -14,10 +14,10 @@ use super::decoding::size;
 use super::scan::criteria::Criteria;
 use super::scan::matcher::Match;
 use super::scan::range::ScanRange;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::scan::{Extent, PartitionScan, TopicReader};
+use crate::operations::context::ClusterContext;
 
 const DEFAULT_START: Point = Point::Relative(-50);
 

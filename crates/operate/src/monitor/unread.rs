@@ -6,10 +6,10 @@ use monitoring::search::Isolation;
 use provision::log::LogClient;
 use records::Point;
 
-use crate::context::{ClusterContext, Owner};
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::scan::{self as log_scan, Selection};
+use crate::operations::context::{ClusterContext, Owner};
 
 /// What cannot be read in the dead-letter topic of one service, or in those of all.
 ///

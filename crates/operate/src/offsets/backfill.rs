@@ -8,14 +8,13 @@ use std::collections::BTreeSet;
 use codec::flow_record::{FlowRecord, Link, TopicGraph};
 use records::Place;
 use records::read::Range;
-use topology::Topology;
-use topology::compatibility::allows_stranded_results;
-use topology::ir::Service;
+use topology::internal::compatibility::allows_stranded_results;
+use topology::internal::ir::{Service, Topology};
 
 use super::Offsets;
 use super::old_path::{MIGRATE_INSTEAD, NewSource};
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 
 /// Fails if `offsets` has the end of one of the `new_sources` of a group, and records are in transit on its path
 /// or on the one that it replaces.
@@ -25,7 +24,7 @@ pub(super) fn refuse_unfinished(
     new_sources: &BTreeSet<String>,
     offsets: &Offsets,
 ) -> Result<(), Failure> {
-    let Some((topology, service)) = context.topology().zip(context.service_of(&group.owner)) else { return Ok(()) };
+    let Some((topology, service)) = context.manifest().zip(context.service_of(&group.owner)) else { return Ok(()) };
     let flows = topology.flow_records();
     let Some(flow) = flows.get(&service.name) else { return Ok(()) };
     for source in new_sources {

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::selection::out_of_range;
 use super::{Intent, OffsetChange, Offsets, Selection, change};
-use crate::context::{ClusterContext, Group, Owner};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group, Owner};
 use crate::pause::ChangeOptions;
 
 const FORMAT: u32 = 1;

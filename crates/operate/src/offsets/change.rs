@@ -9,8 +9,8 @@ use records::{Partitions, Point};
 use serde::Serialize;
 
 use super::{Offsets, ReplacedPaths, backfill};
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 use crate::pause::{ChangeOptions, while_inactive};
 use crate::{FORMAT_VERSION, interrupt};
 

@@ -5,8 +5,8 @@ use provision::observed::PartitionLag;
 use provision::{GroupMember, GroupStatus};
 use serde::Serialize;
 
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// The report of `topology offsets show`.

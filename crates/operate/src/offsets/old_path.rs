@@ -11,12 +11,12 @@ use codec::internal::offset_metadata::{Mark, OffsetMetadata};
 use codec::offset_metadata::rows_of;
 use records::Place;
 use records::read::Range;
-use topology::Topology;
+use topology::internal::ir::Topology;
 use topology::name::{GroupId, ServiceName};
 
 use super::replaced::is_named;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 use crate::{flow_records, interrupt};
 
 pub(super) const MIGRATE_INSTEAD: &str = "run `topology migrate`, which starts a new path where the old one stops. If no \
@@ -88,7 +88,7 @@ impl NewSource<'_> {
         // The processor of the new source and that of the store go on reading their internal topics.
         let is_abandoned = step.group != self.flow.group && !step.output.is_empty();
         let is_on_path = |topic: &&String| {
-            let is_internal = topic.starts_with(&format!("{id}-")) && self.context.declared(topic).is_none();
+            let is_internal = topic.starts_with(&format!("{id}-")) && self.context.declared_topic(topic).is_none();
             is_named(topic, self.topology.prefix(), &step.input) || (is_abandoned && is_internal)
         };
         let mut partitions = Vec::new();

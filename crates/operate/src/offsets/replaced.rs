@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, GroupInput, Refusal, TopicGraph};
 use records::Partitions;
 use records::offsets::Commit;
-use topology::compatibility::allows_stranded_results;
+use topology::internal::compatibility::allows_stranded_results;
 use topology::name::GroupId;
 
 use super::Offsets;
-use crate::context::{ClusterContext, Group};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 use crate::{flow_records, interrupt};
 
 /// The paths that would deliver the same records as the sources of a processor in which offsets are set.
@@ -35,7 +35,7 @@ impl ReplacedPaths {
     pub(crate) fn find(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<Self, Failure> {
         let service =
             context.service_of(&group.owner).filter(|service| service.processor().is_some() && !offsets.is_empty());
-        let Some((topology, service)) = context.topology().zip(service) else { return Ok(Self::default()) };
+        let Some((topology, service)) = context.manifest().zip(service) else { return Ok(Self::default()) };
         let (flows, prefix) = (topology.flow_records(), topology.prefix());
         let Some(flow) = flows.get(&service.name) else { return Ok(Self::default()) };
         let flow = FlowRecord { prefix: prefix.to_owned(), ..flow.clone() };

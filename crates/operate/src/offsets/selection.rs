@@ -7,8 +7,8 @@ use records::offsets::Position;
 use records::partitions::PartitionId;
 
 use super::Offsets;
-use crate::context::{ClusterContext, Group, no_partition};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group, no_partition};
 
 /// The partitions that an operation applies to. The default is all partitions of all source topics.
 #[derive(Clone, Copy, Debug, Default)]

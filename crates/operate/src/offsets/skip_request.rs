@@ -10,8 +10,8 @@ use records::{Partitions, Place, Record};
 
 use super::change::commit_with;
 use super::{OffsetChange, Offsets, Selection};
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
+use crate::operations::context::{ClusterContext, Group};
 use crate::pause::{ChangeOptions, while_inactive};
 
 /// Requests a skip of the record at `index` of the pack at `place`. The report lists the partition with an unchanged

@@ -5,11 +5,11 @@
 //! still use is a notice, and so is any topic that they will drain for a migration.
 
 use provision::claims::TopicUse;
+use provision::internal::{Desired, Observed};
 use provision::plan::{Notice, Problem};
-use provision::{Connection, Desired, Observed, Plan};
+use provision::{Connection, Plan};
 use records::partitions::PartitionId;
-use topology::Topology;
-use topology::ir::{FlowTopic, Service};
+use topology::internal::ir::{FlowTopic, Service, Topology};
 use topology::name::GroupId;
 
 use super::PlanRequest;

@@ -1,13 +1,13 @@
 //! Derives the desired state from a manifest, and compares it with a cluster.
 
 use provision::claims::{Claimed, Deletion};
-use provision::desired::DesiredEnvironment;
-use provision::internal::{Selection, for_one_plan, take_observed_catalogs};
+use provision::internal::{Desired, Observed, Selection, denied_schema_changes, for_one_plan, take_observed_catalogs};
 use provision::plan::{Change, Notice};
-use provision::{Connection, Desired, Observed, Plan};
+use provision::{Connection, Plan};
+use topology::Diagnostic;
+use topology::internal::ir::Topology;
 use topology::platform::Platform;
 use topology::source::Sources;
-use topology::{Diagnostic, Topology};
 
 use super::{
     PlanReport, PlanRequest, abandoned, derived_stores, encoding, growth, history, internal_partitions, key_versions,
@@ -30,11 +30,15 @@ pub fn goal(request: &PlanRequest<'_>) -> Desired {
         None => (owned(), origin),
         Some(Deletion { accepted, everything: false }) => (owned().deleting(accepted), origin),
         Some(Deletion { accepted, everything: true }) => {
-            (Desired::nothing_of(topology, accepted), origin.destroying(owned()))
+            (Desired::nothing_of(topology, accepted), provision::internal::destroying(origin, owned()))
         }
     };
     let goal = if let Some(subjects) = &request.purge { goal.purging(subjects.clone()) } else { goal };
-    Desired { origin: Some(origin), environment: Some(DesiredEnvironment::of(topology, environment)), ..goal }
+    Desired {
+        origin: Some(origin),
+        environment: Some(provision::internal::desired_environment(topology, environment)),
+        ..goal
+    }
 }
 
 /// Like [`PlanRequest::plan`], for a desired state that the caller has derived.
@@ -64,16 +68,18 @@ pub(super) async fn observe_and_plan(
     // The records are fetched later, so that they do not use up the fetch quota that the ownership records need.
     let tails =
         async { Ok(if destroys { None } else { Some(Box::pin(encoding::locate(topology, connection)).await) }) };
-    let ((observed, claims), tails) = tokio::try_join!(provision::observe_with_claims(connection, desired), tails)?;
+    let ((observed, claims), tails) =
+        tokio::try_join!(provision::internal::observe_with_claims(connection, desired), tails)?;
     let (mut aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
     let selection = (!request.selectors.is_empty())
         .then(|| Selection::new(&request.selectors, topology, desired, (&observed, &claims)));
     if let Some(selection) = &selection {
         selection.limit(aligned.to_mut());
     }
-    let mut plan = provision::plan_with_claims(&aligned, &observed, &claims);
+    let mut plan = provision::internal::plan_with_claims(&aligned, &observed, &claims);
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
+    plan.problems.extend(denied_schema_changes(topology, desired, &observed));
     plan.notices.retain(|notice| !offers_declared_group(topology, notice));
     let mut marks = state::RefusalMarks::default();
     if let Some(tails) = tails {
@@ -120,8 +126,8 @@ pub fn schema_findings(
     sources: &mut Sources,
 ) -> Vec<Diagnostic> {
     let Some(registry) = &observed.registry else { return Vec::new() };
-    let mut found = provision::contracts::diagnostics(topology, sources, desired, registry);
-    found.extend(provision::contracts::deployment_orders(topology, desired, registry));
+    let mut found = provision::internal::contracts::diagnostics(topology, sources, desired, registry);
+    found.extend(provision::internal::contracts::deployment_orders(topology, desired, registry));
     found
 }
 

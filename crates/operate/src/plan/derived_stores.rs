@@ -1,10 +1,10 @@
 //! Makes a plan report each derived store once, and never as starting empty.
 
-use codegen::services::{Store, stores};
+use codegen::internal::services::{Store, stores};
 use provision::Plan;
 use provision::plan::{Change, Notice};
-use topology::Topology;
-use topology::compatibility::internal::derivable_branches;
+use topology::internal::compatibility::derivable_branches;
+use topology::internal::ir::Topology;
 
 pub(super) fn remove_risks(topology: &Topology, plan: &mut Plan) {
     if !plan.notices.iter().any(|notice| matches!(notice, Notice::StoreChanged { .. })) {

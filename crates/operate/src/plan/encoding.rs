@@ -11,20 +11,19 @@ pub(crate) mod undo;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use provision::internal::retain_existing_topics;
+use provision::internal::{Observed, retain_existing_topics};
 use provision::log::LogClient;
 use provision::plan::{Change, Notice};
 use provision::registry::Client;
-use provision::{Connection, Observed, Plan};
-use topology::Topology;
-use topology::compatibility::{ENCODING_CHANGED, allows_encoding_change};
-use topology::ir::{Payload, Service, Side, Topic};
+use provision::{Connection, Plan};
+use topology::internal::compatibility::{ENCODING_CHANGED, allows_encoding_change};
+use topology::internal::ir::{Payload, Service, Side, Topic, Topology};
 
 use self::comparison::{EncodingChange, EncodingComparison};
 use self::recent::{Depth, RecentRecords, RecordOutline, TopicTails};
 use super::key_versions::PinnedIds;
 use super::read::blocking;
-use crate::context::key_subject::KeySubject;
+use crate::operations::context::key_subject::KeySubject;
 
 /// The keys or the values of an existing topic.
 #[derive(Clone, Copy)]
@@ -102,7 +101,7 @@ fn decided_sides(topology: &Topology) -> Vec<(&Topic, Side)> {
     for (id, topic) in topology.topics().filter(|(_, topic)| topic.exists) {
         for side in [Side::Key, Side::Value] {
             // A reader needs the pinned id too, if it partitions other records like those of this topic.
-            let is_pinned = side == Side::Key && topology.key_version(topic).is_some();
+            let is_pinned = side == Side::Key && topic.key_version().is_some();
             let is_decided = match topic.payload(side).value {
                 Payload::Bytes => false,
                 Payload::Nothing => side == Side::Key && written.contains(&id),
@@ -148,8 +147,8 @@ impl Candidate<'_> {
         let Self { topic, side, source } = self;
         let Some(records) = shallow.get(source) else { return false };
         // The registry cannot reveal a change to these formats.
-        let needs_records = comparison.topology.is_unframed(topic, side)
-            || matches!(topic.payload(side).value, Payload::Int | Payload::Long);
+        let needs_records =
+            topic.is_unframed(side) || matches!(topic.payload(side).value, Payload::Int | Payload::Long);
         let lacks_keys = side == Side::Key
             && topic.key.value != Payload::Nothing
             && records.last().is_some_and(|record| record.payload(side).is_none());
@@ -170,7 +169,7 @@ impl Candidate<'_> {
     fn mixed_keys(self, comparison: &EncodingComparison<'_>, records: &[RecordOutline]) -> Option<String> {
         if self.side != Side::Key
             || !matches!(self.topic.key.value, Payload::Schema(_))
-            || comparison.topology.is_unframed(self.topic, Side::Key)
+            || self.topic.is_unframed(Side::Key)
         {
             return None;
         }

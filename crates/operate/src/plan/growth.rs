@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use provision::internal::Observed;
 use provision::plan::{Notice, Problem};
-use provision::{Connection, Observed, Plan};
-use topology::Topology;
-use topology::ir::{FlowTopic, Input, Part, Processor, Service};
+use provision::{Connection, Plan};
+use topology::internal::ir::{FlowTopic, Input, Part, Processor, Service, Topology};
 
 use super::{read, sample};
 use crate::log::{self, backlog};

@@ -6,12 +6,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use provision::Connection;
+use provision::internal::Observed;
 use provision::plan::Problem;
-use provision::{Connection, Observed};
 use records::Record;
 use records::partitioner::partition_of;
-use topology::Topology;
-use topology::ir::{Input, Operation, Part, Processor, Service, Start, Topic};
+use topology::internal::ir::{Input, Operation, Part, Processor, Service, Start, Topic, Topology};
 
 use super::sample;
 use crate::log::backlog;

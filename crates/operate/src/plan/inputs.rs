@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use provision::plan::{self, Adoption};
+use provision::internal::{Desired, observe_with_claims};
+use provision::plan::Adoption;
 use provision::runs::Run;
-use provision::{Connection, Desired, Error, Plan, observe_with_claims};
+use provision::{Connection, Error, Plan};
 
-use crate::plan::PlanRequest;
+use crate::operations::plan::PlanRequest;
 
 /// The inputs of a plan.
 #[derive(Clone, Copy, Debug)]
@@ -30,18 +31,20 @@ impl PlanInputs<'_> {
             }
             Self::Adopt(desired, adoption) => {
                 let (observed, claims) = observe_with_claims(connection, desired).await?;
-                Ok(plan::adopt(desired, &observed, &claims, adoption))
+                Ok(provision::internal::adopt(desired, &observed, &claims, adoption))
             }
             Self::Release(desired, names, declared_by) => {
                 let (observed, claims) = observe_with_claims(connection, desired).await?;
                 Ok(match declared_by {
-                    Some(manifest) => plan::release_external((desired, &observed, &claims), manifest, names),
-                    None => plan::release(desired, &observed, &claims, names),
+                    Some(manifest) => {
+                        provision::internal::release_external((desired, &observed, &claims), manifest, names)
+                    }
+                    None => provision::internal::release(desired, &observed, &claims, names),
                 })
             }
             Self::Undo(desired, run) => {
-                let (observed, claims) = provision::observe_run(connection, run).await?;
-                let mut plan = plan::undo(run, desired, &observed, &claims);
+                let (observed, claims) = provision::internal::observe_run(connection, run).await?;
+                let mut plan = provision::internal::undo(run, desired, &observed, &claims);
                 provision::measure(connection, &mut plan).await?;
                 Ok(plan)
             }

@@ -5,10 +5,9 @@
 
 use std::borrow::Cow;
 
+use provision::internal::{Desired, Observed};
 use provision::plan::Problem;
-use provision::{Desired, Observed};
-use topology::Topology;
-use topology::ir::{FlowTopic, Service};
+use topology::internal::ir::{FlowTopic, Service, Topology};
 
 /// Adjusts the partition counts of new internal topics in `desired`. Also returns a problem for each sub-topology whose
 /// existing topics are not co-partitioned.

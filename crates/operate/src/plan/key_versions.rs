@@ -4,15 +4,15 @@
 
 use std::collections::BTreeMap;
 
+use provision::internal::Observed;
 use provision::plan::Problem;
 use provision::registry::Client;
-use provision::{Connection, Error, Observed, Plan};
-use topology::Topology;
-use topology::ir::{Input, Service, Topic};
+use provision::{Connection, Error, Plan};
+use topology::internal::ir::{Input, Service, Topic, Topology};
 use topology::name::TopicName;
 
 use super::read::blocking;
-use crate::context::key_subject::KeySubject;
+use crate::operations::context::key_subject::KeySubject;
 
 /// The schema id of each topic whose keys are pinned to another version than that of their schema file.
 pub(super) type PinnedIds = BTreeMap<TopicName, u32>;
@@ -31,7 +31,7 @@ pub(super) fn check(
     let client = Client::of(endpoint, connection)?;
     let known = plan.problems.len();
     for topic in topology.existing_topics() {
-        let Some(wanted) = topology.key_version(topic) else { continue };
+        let Some(wanted) = topic.key_version() else { continue };
         let Some(subject) = KeySubject::of(&client, topology, topic) else { continue };
         let Some(seen) = registry.subjects.get(subject.name.as_str()) else { continue };
         let Some(latest) = &seen.latest else { continue };

@@ -7,8 +7,7 @@ use std::collections::BTreeSet;
 use codec::internal::migration::{Verb, remedy};
 use provision::Plan;
 use provision::plan::{Change, Notice};
-use topology::Topology;
-use topology::ir::{Operation, Service};
+use topology::internal::ir::{Operation, Service, Topology};
 
 use crate::failure::Failure;
 

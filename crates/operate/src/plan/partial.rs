@@ -7,11 +7,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use provision::claims::Claimed;
-use provision::internal::{Selection, Selector};
+use provision::internal::{Desired, Selection, Selector};
 use provision::plan::{Change, Notice};
-use provision::{Connection, Desired, Plan};
-use topology::Topology;
-use topology::ir::Service;
+use provision::{Connection, Plan};
+use topology::internal::ir::{Service, Topology};
 
 use super::state::RefusalMarks;
 use super::{PlanReport, PlanRequest};

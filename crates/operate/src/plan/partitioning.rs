@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use provision::Connection;
+use provision::internal::Observed;
 use provision::plan::Notice;
-use provision::{Connection, Observed};
 use records::partitioner::partition_of;
-use topology::Topology;
-use topology::ir::{Input, Part, Service};
+use topology::internal::ir::{Input, Part, Service, Topology};
 
 use super::sample::{self, Sample};
 

@@ -4,11 +4,11 @@ mod placement;
 
 use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Link};
 use codec::internal::offset_metadata::OffsetMetadata;
-use provision::internal::path_changed;
+use provision::internal::{Observed, path_changed};
 use provision::plan::Notice;
-use provision::{Connection, Observed, Plan};
-use topology::Topology;
-use topology::compatibility::internal::{PathChange, PathEdit, path_refusal};
+use provision::{Connection, Plan};
+use topology::internal::compatibility::{PathChange, PathEdit, path_refusal};
+use topology::internal::ir::Topology;
 
 use crate::flow_records;
 
@@ -49,7 +49,8 @@ pub(crate) async fn edit(
 ) -> PathEdit {
     let prefix = topology.prefix();
     topics.retain(|topic| topic.starts_with(prefix) && topic.ends_with(CHANGELOG_SUFFIX));
-    let records = flow_records::last(&crate::context::cluster(connection), topics).await.records.into_values();
+    let records =
+        flow_records::last(&crate::operations::context::cluster(connection), topics).await.records.into_values();
     let name = topology.as_declared().name.value.to_string();
     let mut edit = PathEdit::new(topology, records.filter(|flow| flow.topology == name && flow.prefix == prefix));
     for notice in conflicts {

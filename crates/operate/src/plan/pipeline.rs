@@ -1,7 +1,7 @@
 //! Keeps a pipeline from reverting a newer commit, and from deleting records without a review.
 
-use provision::internal::{self, Ancestry, Relation, Revision};
-use provision::{Observed, Plan};
+use provision::Plan;
+use provision::internal::{self, Ancestry, Observed, Relation, Revision};
 
 use super::PlanRequest;
 use crate::failure::Failure;

@@ -1,6 +1,6 @@
 //! Lists the partitions of topics for the checks that read records.
 
-use provision::Observed;
+use provision::internal::Observed;
 use records::partitions::PartitionId;
 use tokio::runtime::{Handle, RuntimeFlavor};
 

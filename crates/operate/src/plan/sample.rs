@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use provision::Connection;
+use provision::internal::Observed;
 use provision::plan::Notice;
-use provision::{Connection, Observed};
 use records::partitions::{Bounds, PartitionId};
 use records::{Reader, Record};
 

@@ -5,11 +5,11 @@ use std::fmt;
 use std::time::Duration;
 
 use codec::TimestampMillis;
-use provision::internal::backfill_available;
-use provision::{Connection, Observed, Plan};
+use provision::internal::{Observed, backfill_available};
+use provision::{Connection, Plan};
 use records::partitions::PartitionId;
-use topology::Topology;
-use topology::compatibility::internal::BackfillScope;
+use topology::internal::compatibility::BackfillScope;
+use topology::internal::ir::Topology;
 
 use super::migration::stages_from_now;
 use super::read;

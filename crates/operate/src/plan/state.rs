@@ -8,20 +8,19 @@ mod returning;
 
 use codec::flow_record::CHANGELOG_SUFFIX;
 use codec::state_schema::WRITER_KEY;
-use codegen::services::{Store, stores};
-use provision::internal::store_changed;
+use codegen::internal::services::{Store, stores};
+use provision::internal::{Observed, store_changed};
 use provision::plan::{Change, Notice};
-use provision::{Connection, Observed, Plan};
+use provision::{Connection, Plan};
 use records::Record;
-use topology::Topology;
-use topology::compatibility::{allows_state_change, allows_stranded_results};
-use topology::ir::Service;
+use topology::internal::compatibility::{allows_state_change, allows_stranded_results};
+use topology::internal::ir::{Service, Topology};
 
 pub use self::marks::RefusalMarks;
 use super::migration::cannot_migrate;
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
-use crate::plan::PlanRequest;
+use crate::operations::plan::PlanRequest;
 
 /// A notice for each stage whose state is converted or must be rebuilt, and the marks that `apply` must commit.
 pub(super) async fn outdated(

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use provision::internal::Observed;
 use provision::plan::Notice;
-use provision::{Connection, Observed, Plan};
-use topology::Topology;
+use provision::{Connection, Plan};
+use topology::internal::ir::Topology;
 
 use super::read;
 use crate::log;

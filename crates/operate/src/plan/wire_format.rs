@@ -3,11 +3,11 @@
 //! Such records often decode as UTF-8 without an error. Looking for a subject is not enough: the environment may have
 //! no registry, or the subject may not be named after the topic.
 
+use provision::internal::Observed;
 use provision::plan::Problem;
-use provision::{Connection, Observed, Plan};
+use provision::{Connection, Plan};
 use records::Record;
-use topology::Topology;
-use topology::ir::{Payload, Side, Topic};
+use topology::internal::ir::{Payload, Side, Topic, Topology};
 
 use super::sample;
 

@@ -9,14 +9,12 @@ use records::Record;
 use records::partitioner::partition_of;
 use records::partitions::PartitionId;
 use records::read::Range;
-use topology::Topology;
-use topology::ir::{Input, Service};
+use topology::internal::ir::{Input, Service, Topology};
 
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
 use crate::offsets::Offsets;
+use crate::operations::context::{ClusterContext, Group};
+use crate::{interrupt, log};
 
 /// How many offsets of a partition are read. Records from before the partition count was raised come first.
 const SAMPLE_OFFSETS: i64 = 100_000;

@@ -2,12 +2,12 @@
 
 use codec::admin::{MovedState, RepartitionRequest, Reply};
 use serde::Serialize;
-use topology::ir::Service;
+use topology::internal::ir::Service;
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
+use crate::operations::program::{Progress, ServiceProgram};
 use crate::pause::{ChangeOptions, require_no_supervised_members, while_inactive};
-use crate::program::{Progress, ServiceProgram};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// A move of a processor's state that has been validated but not started.
@@ -39,7 +39,7 @@ impl<'a> Repartition<'a> {
             ))
             .help("declare a new aggregate with new topics"));
         }
-        if !service.processor().is_some_and(topology::ir::Processor::has_state) {
+        if !service.processor().is_some_and(topology::internal::ir::Processor::has_state) {
             return Err(Failure::usage(format!("`{name}` is stateless, so it has no state to move"))
                 .help("it reads added partitions as soon as they exist"));
         }

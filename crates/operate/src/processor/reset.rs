@@ -1,17 +1,16 @@
 //! Deletes the state of a processor by recreating its internal topics, and resets its offsets.
 
-use provision::Desired;
+use provision::internal::Desired;
 use records::Point;
 use serde::Serialize;
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 use topology::name::TopicName;
 
 use super::placement;
 use super::reset_effects::ResetEffects;
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::offsets::{self, OffsetChange, Offsets, Selection};
+use crate::operations::context::{ClusterContext, Group};
 use crate::pause::{ChangeOptions, while_inactive};
 use crate::{flow_records, interrupt};
 
@@ -79,7 +78,8 @@ impl<'a> ProcessorReset<'a> {
         while_inactive(context, &self.group, options, || {
             let replaced = offsets::ReplacedPaths::find(context, &self.group, &self.start_offsets(&self.group)?)?;
             replaced.mark(context, options.observer)?;
-            let recreate = async { Ok(provision::recreate_topics(&context.connection, &desired, &self.topics).await) };
+            let recreate =
+                async { Ok(provision::internal::recreate_topics(&context.connection, &desired, &self.topics).await) };
             interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
             let group = context.group(self.service.name.as_str()).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;

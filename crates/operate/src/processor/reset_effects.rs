@@ -4,12 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::compatibility::internal::{sinks_from, source_warnings, stores_downstream, table_lookups};
-use topology::ir::{Processor, Service};
+use topology::internal::compatibility::{sinks_from, source_warnings, stores_downstream, table_lookups};
+use topology::internal::ir::{Processor, Service, Topology};
 
-use crate::context::{ClusterContext, Group};
 use crate::offsets::Offsets;
+use crate::operations::context::{ClusterContext, Group};
 
 /// The consequences of a reset.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use topology::ir::Service;
+use topology::internal::ir::Service;
 
 use crate::event::{Event, Observer};
 use crate::failure::Failure;

@@ -9,20 +9,20 @@ use codec::internal::migration::Verb;
 use launch::supervisor::Action;
 use provision::Plan;
 use provision::plan::Notice;
-use topology::Topology;
-use topology::compatibility::internal::BackfillScope;
-use topology::ir::Service;
+use topology::internal::compatibility::BackfillScope;
+use topology::internal::ir::{Service, Topology};
 
 use super::confirmation::Confirmation;
 use super::{Rebuild, recreated_sources};
-use crate::context::ClusterContext;
 use crate::event::Event;
 use crate::failure::Failure;
 use crate::migrate::{ProcessorMigration, StoreReport};
+use crate::operations::context::ClusterContext;
+use crate::operations::plan::source_reach;
+use crate::operations::processes;
+use crate::operations::program::ServiceProgram;
 use crate::pause::{self, ChangeOptions};
-use crate::plan::source_reach;
-use crate::program::ServiceProgram;
-use crate::{interrupt, local, savepoint};
+use crate::{interrupt, savepoint};
 
 /// A backfill that has not started yet.
 #[derive(Debug)]
@@ -137,7 +137,7 @@ pub(super) fn swap(
     let group = context.group(name)?;
     let instances: Vec<String> = pause::supervised(context, &group)?.into_iter().map(|it| it.name).collect();
     let control = |action| match context.folder.as_ref().filter(|_| !instances.is_empty()) {
-        Some(folder) => local::control(folder, action, &instances, observer).map(drop),
+        Some(folder) => processes::control(folder, action, &instances, observer).map(drop),
         None => Ok(()),
     };
     let savepoint = savepoint::reach(context, name, observer)?;

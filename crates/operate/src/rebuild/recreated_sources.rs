@@ -6,13 +6,11 @@ use codec::source_ids;
 use records::Record;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
-use topology::Topology;
-use topology::ir::Service;
+use topology::internal::ir::{Service, Topology};
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::operations::context::ClusterContext;
+use crate::{interrupt, log};
 
 /// The sources whose earlier topic has contributed to the state.
 pub(super) fn find(
@@ -44,7 +42,7 @@ pub(super) fn earlier(
     let sources: BTreeSet<String> =
         service.reads_as_group().map(|topic| topology[topic.value].name.to_string()).collect();
     interrupt::block_on(async {
-        let topics = provision::observe::placement(&context.connection, &sources).await?.topics;
+        let topics = provision::internal::placement(&context.connection, &sources).await?.topics;
         let current = |topic: &str| u128::from_str_radix(topics.get(topic)?.id.as_deref()?, 16).ok();
         let (mut reader, mut recreated) = (log::read(&context.cluster, ranges)?, BTreeSet::new());
         while let Some(Record { key, value, place, .. }) = reader.next().await? {

@@ -11,10 +11,9 @@ use records::partitions::Partitions;
 use records::read::Range;
 use tokio::time::timeout;
 
-use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
+use crate::operations::context::{ClusterContext, Group};
+use crate::{interrupt, log};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 

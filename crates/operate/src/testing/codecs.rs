@@ -9,11 +9,10 @@ use records::partial::laid_over;
 use records::validation::ValidationError;
 use schema::Document;
 use serde_json::Value;
-use topology::Topology;
-use topology::ir::{Datum, Side, TopicId};
+use topology::internal::ir::{Datum, Side, TopicId, Topology};
 
-use crate::context::{self, Encoders};
 use crate::failure::Failure;
+use crate::operations::context::{self, Encoders};
 
 /// The codecs of every topic that a tested processor reads or writes.
 #[derive(Debug)]
@@ -77,7 +76,7 @@ impl TopicCodecs {
                     Ok::<_, Failure>(Codec {
                         encoders,
                         payload: context::payload(topic, side),
-                        is_unframed: topology.is_unframed(topic, side),
+                        is_unframed: topic.is_unframed(side),
                     })
                 };
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));

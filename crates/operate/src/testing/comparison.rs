@@ -3,7 +3,7 @@
 use records::partial::is_same;
 use serde::Serialize;
 use serde_json::Value;
-use topology::ir::{Datum, DeadLetter, Expected, ExpectedRecord, FailureRole, Service, Side, Test, TopicId};
+use topology::internal::ir::{Datum, DeadLetter, Expected, ExpectedRecord, FailureRole, Service, Side, Test, TopicId};
 use topology::source::Location;
 
 use super::codecs::TopicCodecs;

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use topology::source::Sources;
 
-use super::{Mismatch, RecordDiff, TestResult};
+use super::{Mismatch, Outcome, RecordDiff, TestResult};
 use crate::FORMAT_VERSION;
 
 /// The results of all tests, with locations resolved to files and lines.
@@ -56,16 +56,20 @@ struct LineLabel<'a> {
     text: &'a str,
 }
 
+/// Reports the results in their order.
+pub fn test_report<'a>(results: &'a [TestResult<'_>], sources: &'a Sources) -> TestReport<'a> {
+    TestReport::of(results.iter().map(TestResult::outcome), sources)
+}
+
 impl<'a> TestReport<'a> {
-    /// Reports the results in their order.
-    pub fn new(results: &'a [TestResult<'_>], sources: &'a Sources) -> Self {
-        let tests: Vec<_> = results.iter().map(|result| test(result, sources)).collect();
+    pub(crate) fn of(results: impl Iterator<Item = Outcome<'a>>, sources: &'a Sources) -> Self {
+        let tests: Vec<_> = results.map(|result| test(result, sources)).collect();
         let passed = tests.iter().filter(|test| test.passed).count();
         Self { format_version: FORMAT_VERSION, summary: TestSummary { passed, failed: tests.len() - passed }, tests }
     }
 }
 
-fn test<'a>(result: &'a TestResult<'_>, sources: &'a Sources) -> TestEntry<'a> {
+fn test<'a>(result: Outcome<'a>, sources: &'a Sources) -> TestEntry<'a> {
     let name = &result.test.name;
     let line = |location| sources.line_column(location).line;
     let failure = |mismatch: &'a Mismatch| FailureEntry {
@@ -79,12 +83,12 @@ fn test<'a>(result: &'a TestResult<'_>, sources: &'a Sources) -> TestEntry<'a> {
         failures: result.on_declared_partitions.iter().map(failure).collect(),
     });
     TestEntry {
-        processor: result.service.name.as_str(),
+        processor: result.processor,
         name: &name.value,
         file: &sources.get(name.location.file).name,
         line: line(name.location),
         passed: result.failures.is_empty(),
-        output: &result.logs,
+        output: result.logs,
         failures: result.failures.iter().map(failure).collect(),
         warnings: warning.into_iter().collect(),
     }

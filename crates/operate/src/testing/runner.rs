@@ -8,12 +8,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use launch::command::Stream;
 use serde_json::{Value, json};
-use topology::ir::{FailureRole, Test, TestPartitions};
+use topology::internal::ir::{FailureRole, Test, TestPartitions};
 
 use super::codecs::TopicCodecs;
 use super::script::{Line, PartitionCounts, STEP_HEADER, Script};
 use crate::failure::Failure;
-use crate::program::ServiceProgram;
+use crate::operations::program::ServiceProgram;
 
 /// How long a process may take for its part of a test.
 const PROCESS_TIMEOUT: Duration = Duration::from_mins(1);

@@ -9,7 +9,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use records::partitioner::partition_of;
 use serde_json::{Value, json};
-use topology::ir::{GivenRecord, Service, Side, Step, Test, Then};
+use topology::internal::ir::{GivenRecord, Service, Side, Step, Test, Then};
 
 use super::codecs::TopicCodecs;
 use crate::failure::Failure;

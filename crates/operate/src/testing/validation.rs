@@ -2,9 +2,11 @@
 
 use records::validation::ValidationError;
 use serde_json::Value;
-use topology::ir::{Datum, Expected, ExpectedRecord, Processor, Side, Step, Test, TopicId, VALUE_MISMATCH};
+use topology::Diagnostic;
+use topology::internal::ir::{
+    Datum, Expected, ExpectedRecord, Processor, Side, Step, Test, TopicId, Topology, VALUE_MISMATCH,
+};
 use topology::source::Location;
-use topology::{Diagnostic, Topology};
 
 use super::codecs::TopicCodecs;
 use crate::failure::Failure;

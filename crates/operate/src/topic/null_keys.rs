@@ -3,20 +3,20 @@
 //! Only generated services are known to fail on such a record. Other programs and connectors may accept it.
 
 use provision::ClusterPoller;
-use topology::ir::{Payload, Service, TopicId};
+use topology::internal::ir::{Payload, Service, TopicId};
 
-use crate::context::ClusterContext;
 use crate::interrupt;
+use crate::operations::context::ClusterContext;
 
 /// Why a declared topic needs a key in every record; `None` if it does not.
 pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
-    let topology = context.topology()?;
+    let topology = context.manifest()?;
     let (id, topic) = topology.topics().find(|(_, topic)| topic.name.as_str() == name)?;
     if topic.tombstones {
         return Some(format!("`{name}` is compacted"));
     }
     let fails = |service: &&Service| decodes_keys(service, id) && topology.null_key_encoding(service, id).is_none();
-    if let Some(reader) = topology.services.iter().filter(|service| topology.has_generated_code(service)).find(fails) {
+    if let Some(reader) = topology.services.iter().filter(|service| service.has_generated_code()).find(fails) {
         return Some(format!("{} `{}` would treat it as a poison record", reader.noun(), reader.name));
     }
     match interrupt::block_on(async { Ok(Box::pin(is_compacted(context, name)).await) }) {

@@ -6,19 +6,18 @@ use std::sync::OnceLock;
 
 use records::document::read_headers;
 use records::headers::Header;
-use records::internal::SchemaHeader;
-use records::internal::{FORBIDDEN_NULL, original_bytes, original_headers};
+use records::internal::{FORBIDDEN_NULL, SchemaHeader, original_bytes, original_headers};
 use records::sample::Rng;
 use records::validation::ValidationError;
 use records::{NewRecord, Place, Writer, timestamp};
 use serde::Serialize;
 use serde_json::{Value, json};
-use topology::ir::{Payload, Side};
+use topology::internal::ir::{Payload, Side};
 
 use super::null_keys;
-use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::operations::context::{ClusterContext, Encoders, VALUE_TYPE};
 
 /// The settings that apply to every record.
 #[derive(Clone, Copy, Debug)]
@@ -80,7 +79,7 @@ impl<'a> TopicProducer<'a> {
     /// Checks that the topic and the partition exist and that a key is allowed, and looks up the schemas.
     pub fn new(context: &'a ClusterContext, options: ProduceOptions<'a>) -> Result<Self, Failure> {
         context.select_partitions(options.topic, options.partition.as_slice())?;
-        let is_keyless = context.declared(options.topic).is_some_and(|topic| topic.key.value == Payload::Nothing);
+        let is_keyless = context.declared_topic(options.topic).is_some_and(|topic| topic.key.value == Payload::Nothing);
         if is_keyless && options.key.is_some_and(|key| key.trim() != "null") {
             return Err(Failure::findings(format!("`{}` declares no key; nothing was written", options.topic))
                 .help("omit the key, or set `key` for the topic in the manifest"));
@@ -197,13 +196,13 @@ impl<'a> TopicProducer<'a> {
 
     fn lacks_key(&self, record: &NewRecord) -> bool {
         record.key.is_none()
-            && self.context.declared(self.options.topic).is_some_and(|topic| topic.key.value != Payload::Nothing)
+            && self.context.declared_topic(self.options.topic).is_some_and(|topic| topic.key.value != Payload::Nothing)
     }
 
     /// Describes how services would mishandle these records.
     pub fn warnings(&self, records: &[NewRecord]) -> Vec<String> {
         let (topic, mut warnings) = (self.options.topic, Vec::new());
-        let declared = self.context.declared(topic);
+        let declared = self.context.declared_topic(topic);
         let allows_null = declared.is_none_or(|topic| topic.tombstones || self.context.allows_null(topic.value.value));
         if !allows_null && records.iter().any(|record| record.value.is_none()) {
             warnings.push(format!("`{topic}` is not compacted, so services treat a null value as a poison record"));
@@ -243,7 +242,7 @@ impl<'a> TopicProducer<'a> {
             let total = records.len();
             let failure =
                 Failure::environment(format!("{count} of {total} records were written; the next one was rejected"));
-            let is_compacted = self.context.declared(self.options.topic).is_some_and(|topic| topic.tombstones);
+            let is_compacted = self.context.declared_topic(self.options.topic).is_some_and(|topic| topic.tombstones);
             let lacks_key = records.get(count).is_some_and(|record| record.key.is_none());
             failure.because(&error).help(if error.is_invalid_record() && is_compacted && lacks_key {
                 "a compacted topic accepts only records with a key"

@@ -16,10 +16,10 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
 use self::omissions::{ReportedOmissions, is_routine};
-use crate::context::{ClusterContext, Decoded, RegistrySchemas};
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::scan::{Extent, TopicReader};
+use crate::operations::context::{ClusterContext, Decoded, RegistrySchemas};
 
 /// How long a scan that follows a topic tolerates a filter that fits no record, before it reports that.
 const REPORT_DELAY: Duration = Duration::from_secs(1);

@@ -3,14 +3,15 @@
 use crate::model::reply::Reply;
 
 pub(super) mod root {
+    #[cfg(not(without_facade))]
+    #[doc(hidden)]
+    pub use crate::facade::reads::recreate_topics as make_anew;
     #[doc(hidden)]
     pub use crate::model::run::Invocation as Errand;
     #[doc(hidden)]
     pub use crate::monitor::liveness::{ClusterLiveness as Pulse, LivenessPoller as BrokerFollower};
     #[doc(hidden)]
     pub use crate::monitor::poller::ClusterPoller as Follower;
-    #[doc(hidden)]
-    pub use crate::resource::topic::recreate::recreate_topics as make_anew;
 
     #[doc(hidden)]
     pub mod follower {

@@ -6,7 +6,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::identity::SchemaIdentity;
 use super::{Archive, ImportPlan, Settings, context, qualified};

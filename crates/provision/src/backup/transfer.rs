@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::{Map, Value};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::{Archive, ArchivedSubject, ImportPlan, Imported, Settings, Watch};
 use crate::client::registry::Client;

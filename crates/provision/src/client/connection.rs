@@ -13,7 +13,7 @@ use std::fmt;
 use std::time::Duration;
 
 use auth::Url;
-use topology::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
+use topology::internal::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
 use topology::source::Spanned;
 use topology::template::Template;
 

@@ -10,7 +10,7 @@ pub(crate) mod accept;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize, Serializer};
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use self::baselines::BaselineChecks;
 use self::unreadable::Unreadable;

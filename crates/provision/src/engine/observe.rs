@@ -20,11 +20,11 @@ use crate::model::error::{Error, Reason};
 use crate::resource::Claimed;
 use crate::resource::acl::model::{ObservedAccess, ObservedAuthorizer};
 use crate::resource::connector::catalog::ObservedCatalogs;
-use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::{Claim, Claims};
 use crate::resource::replica::model::PlacedPartition;
-use crate::resource::state::{Desired, DesiredAccess, Observed};
+use crate::resource::state::{Desired, DesiredAccess, Observed, Recorded};
 use crate::resource::subject::model::ObservedRegistry;
+use crate::resource::subject::observe::observe_subjects;
 use crate::resource::topic::model::DEFAULT_REPLICAS;
 
 /// Reads the current state of the declared resources, and the names of all other topics.
@@ -99,10 +99,10 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::to_string);
     let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
     let names = present.iter().map(String::as_str).collect();
-    let mut stored = ObservedExtension::default();
+    let mut stored = Recorded::default();
     let claims = async {
         let claims = match &desired.claimant {
-            Some(claimant) => cluster.claims_and_extension(&claimant.manifest, &mut stored).await?,
+            Some(claimant) => cluster.claims_and_records(&claimant.manifest, &mut stored).await?,
             None => Claims::default(),
         };
         let access = Box::pin(observe_access(cluster, desired, &claims)).await?;
@@ -138,10 +138,9 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let (mut claims, access) = claims?;
     if let Some((access, authorizer)) = access {
         observed.access = Some(access);
-        observed.set_authorizer(authorizer);
+        observed.authorizer = authorizer;
     }
-    observed.extension_mut().baselines = stored.baselines;
-    observed.extension_mut().last_applied = stored.last_applied;
+    observed.recorded = stored;
     observe_hidden_topics(cluster, desired, &mut observed, &claims).await?;
     observe_removed(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
@@ -252,7 +251,7 @@ async fn observe_removed_subjects(
     let subject =
         |(claimed, _): (&Claimed, _)| if let Claimed::Subject(name) = claimed { Some(name.clone()) } else { None };
     let removed: Vec<String> = claims.log.removed(desired).filter_map(subject).collect();
-    let purges = desired.extension().purge.is_some();
+    let purges = desired.purge.is_some();
     let Some(endpoint) = connection.registry.as_ref().filter(|_| purges || !removed.is_empty()) else {
         return Ok(());
     };
@@ -267,7 +266,7 @@ async fn observe_removed_subjects(
         if purges {
             client.add_soft_deleted(&claims.subjects, &mut deletable).await?;
         }
-        observed.extension_mut().deletable = deletable;
+        observed.deletable = deletable;
     }
     Ok(())
 }
@@ -286,7 +285,7 @@ pub(crate) async fn observe_registry(
         return Ok(None);
     }
     let client = Client::of(endpoint, connection)?;
-    let mut registry = client.observe_declared(desired).await?;
+    let mut registry = observe_subjects(&client, desired).await?;
     // A pin matters only when the id that it pins is about to change.
     let gets_new_id = |subject| registry.subjects.get(subject).is_some_and(|seen| seen.outgoing().is_some());
     let pins = desired.partitioning.pins.iter().filter(|(_, subjects)| subjects.iter().any(gets_new_id));

@@ -20,7 +20,7 @@ mod store;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use self::lineage::Lineage;
 use crate::model::problem::Problem;

@@ -10,7 +10,7 @@ use std::time::Instant;
 
 use krafka::admin::ConfigResource;
 use tokio::sync::Mutex;
-use topology::ir::Start;
+use topology::internal::ir::Start;
 use topology::name::GroupId;
 
 use super::lag::GroupStatus;
@@ -106,17 +106,6 @@ impl ClusterPoller {
         }
     }
 
-    /// Observes the declared resources. If the registry cannot be read, it is omitted and its error is returned too.
-    pub async fn observe(&self, desired: &Desired) -> Result<(Observed, Option<Error>), Error> {
-        let cluster = async { observe_connected(&*self.current().await?, desired).await };
-        let (cluster, registry) = tokio::join!(cluster, observe_registry(&self.connection, desired));
-        let (observed, _) = cluster?;
-        Ok(match registry {
-            Ok(registry) => (Observed { registry, ..observed }, None),
-            Err(error) => (observed, Some(error)),
-        })
-    }
-
     /// Reads the global settings of the registry, which shows that it responds. `None` if there is no registry.
     pub async fn registry(&self) -> Result<Option<ObservedRegistry>, Error> {
         let Some(endpoint) = &self.connection.registry else { return Ok(None) };
@@ -187,6 +176,17 @@ impl ClusterPoller {
             connected => connected,
         }
     }
+}
+
+/// Observes the declared resources. If the registry cannot be read, it is omitted and its error is returned too.
+pub async fn poll_cluster(poller: &ClusterPoller, desired: &Desired) -> Result<(Observed, Option<Error>), Error> {
+    let cluster = async { observe_connected(&*poller.current().await?, desired).await };
+    let (cluster, registry) = tokio::join!(cluster, observe_registry(&poller.connection, desired));
+    let (observed, _) = cluster?;
+    Ok(match registry {
+        Ok(registry) => (Observed { registry, ..observed }, None),
+        Err(error) => (observed, Some(error)),
+    })
 }
 
 impl fmt::Debug for ClusterPoller {

@@ -2,7 +2,7 @@
 
 use krafka::admin::{ConfigEntry, ConfigResource, DescribeConfigsOptions};
 use serde::Serialize;
-use topology::ir::ConfigText;
+use topology::internal::ir::ConfigText;
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;

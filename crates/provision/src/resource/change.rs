@@ -4,8 +4,8 @@
 //! every public name of this file as part of `plan`.
 
 use serde::{Deserialize, Serialize};
-use topology::access::Acl;
-use topology::ir::Mode;
+use topology::internal::access::Acl;
+use topology::internal::ir::Mode;
 
 use super::ownership::Claim;
 use super::revert::{Reversal, RevertState};

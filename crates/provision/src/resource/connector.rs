@@ -7,7 +7,7 @@
 //! `snapshot` keeps the topics of a source equal to its tables, and `sink` says when a sink needs one.
 
 pub(crate) mod model;
-mod settings;
+pub(crate) mod settings;
 pub(crate) mod catalog;
 mod defaults;
 mod value;

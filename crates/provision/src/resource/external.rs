@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::ir::{Payload, Service, Side, Topic};
+use topology::internal::ir::{Payload, Service, Side, Topic, Topology};
 use topology::name::TopicName;
 
 use super::Claimed;
@@ -126,7 +125,7 @@ impl Desired {
                 subject.needs_id.get_or_insert_with(|| format!("Topic `{}` of this manifest uses it.", topic.name));
             }
         }
-        for (name, wanted) in self.subjects.iter().chain(&self.extension().earlier_versions) {
+        for (name, wanted) in self.subjects.iter().chain(&self.pinned.earlier_versions) {
             for to in &wanted.references {
                 let Some(subject) = external.get_mut(&to.subject) else { continue };
                 subject.needs_id.get_or_insert_with(|| format!("Subject `{name}` of this manifest references it."));
@@ -160,14 +159,14 @@ impl Desired {
 
     /// The schema of a subject, managed or external, current or pinned.
     pub(crate) fn schema(&self, name: &Subject) -> Option<&DesiredSubject> {
-        let managed = self.subjects.get(name).or_else(|| self.extension().earlier_versions.get(name));
+        let managed = self.subjects.get(name).or_else(|| self.pinned.earlier_versions.get(name));
         managed.or_else(|| Some(&self.external.subjects.get(name)?.schema))
     }
 }
 
 pub(super) fn subject_names(topology: &Topology, topic: &Topic) -> BTreeSet<String> {
     let of_side = |side| {
-        let schemas = topology.named(topic, side).into_iter().filter(move |_| !topology.is_unframed(topic, side));
+        let schemas = topology.named(topic, side).into_iter().filter(move |_| !topic.is_unframed(side));
         schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))
     };
     [Side::Key, Side::Value].into_iter().flat_map(of_side).collect()

@@ -8,7 +8,7 @@ mod dependencies;
 
 use std::collections::BTreeSet;
 
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use self::dependencies::Dependencies;
 use self::selector::Selector;
@@ -56,7 +56,7 @@ impl Selection {
 
     /// Limits the plans for `desired` to this selection.
     pub fn limit(&self, desired: &mut Desired) {
-        desired.extension_mut().selection = Some(self.clone());
+        desired.selection = Some(self.clone());
     }
 
     /// Whether a problem blocks the selected resources. One that names no resource blocks all.
@@ -103,14 +103,14 @@ impl Selection {
 impl Desired {
     /// Whether the plan may change a resource or its records.
     pub(crate) fn selects(&self, claimed: &Claimed) -> bool {
-        self.extension().selection.as_ref().is_none_or(|selection| selection.resources.contains(claimed))
+        self.selection.as_ref().is_none_or(|selection| selection.resources.contains(claimed))
     }
 }
 
 impl Findings {
     /// Drops the findings about resources that are not selected.
     pub(crate) fn retain_selected(&mut self, desired: &Desired) {
-        let Some(selection) = &desired.extension().selection else { return };
+        let Some(selection) = &desired.selection else { return };
         self.steps.retain(|step| desired.selects(&step.change.resource()));
         self.problems.retain(|problem| selection.is_blocked_by(problem));
         self.notices.retain_mut(|notice| selection.narrow(notice));
@@ -127,7 +127,7 @@ fn candidates(desired: &Desired, claims: &Claims, manifest: &str) -> BTreeSet<Cl
     let subjects = desired.subjects.keys().chain(desired.external.subjects.keys());
     all.extend(subjects.map(|name| Claimed::Subject(name.to_string())));
     all.extend(desired.access.iter().flat_map(DesiredAccess::all).map(|(acl, _)| Claimed::Right(acl)));
-    all.extend(desired.extension().purge.iter().flatten().cloned().map(Claimed::Subject));
+    all.extend(desired.purge.iter().flatten().cloned().map(Claimed::Subject));
     let records = claims.log.available().into_iter().flatten();
     let own = records.filter(|(_, claim)| claim.manifest == manifest || claim.needed_by.contains(manifest));
     all.extend(own.map(|(claimed, _)| claimed.clone()));

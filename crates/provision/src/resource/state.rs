@@ -7,31 +7,33 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use topology::Topology;
-use topology::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
-use topology::ir::{Access, Cluster, Credentials, Environment, Quota, Side};
+use topology::internal::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
+use topology::internal::ir::{Access, Cluster, Credentials, Environment, Quota, Side, Topology};
 use topology::name::{PrincipalName, TopicName, UserName};
 use topology::platform::Platform;
 use topology::source::{Location, Sources};
 
 use super::acl::model::{DesiredAcl, ObservedAccess, ObservedAuthorizer};
 use super::connector::model::{ConnectorRules, DesiredConnector, ObservedConnect};
-use super::extension::of_desired;
 use super::external::External;
+use super::ownership::baseline::Baselines;
 use super::ownership::origin::{DesiredEnvironment, Origin};
 use super::ownership::{Claimant, Deletion};
 use super::replica::model::Placement;
+use super::selection::Selection;
+use super::subject::deletion::DeletableSubjects;
 use super::subject::model::{DesiredSubject, ObservedRegistry, Subject};
 use super::subject::partitioning::Partitioning;
-use super::topic::model::{
-    DEFAULT_REPLICAS, DesiredReader, DesiredTopic, ObservedGroup, ObservedTopic, validation_configs,
-};
+use super::topic::model::{DesiredReader, DesiredTopic, ObservedGroup, ObservedTopic, validation_configs};
 use super::topic::rename::ObservedRename;
 use super::user::model::DesiredUser;
 use crate::model::packing::shrink_to_fit;
 use crate::model::reply::Reply;
+use crate::model::revision::CommitId;
 
 /// Everything that the manifest declares for a cluster and a registry.
+///
+/// Its serialized form is hashed into saved plans, so a new field must be skipped while it has its default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Desired {
     /// The topics by name.
@@ -47,10 +49,11 @@ pub struct Desired {
     /// The connectors by name. They depend on an environment, so only [`Desired::for_environment`] has them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub connectors: BTreeMap<String, DesiredConnector>,
+    /// The versions of subjects that are pinned. Saved plans have a digest with this name for them.
+    #[serde(rename = "extension", default, skip_serializing_if = "PinnedVersions::is_empty")]
+    pub pinned: PinnedVersions,
     /// How connectors are treated. These are options of the command, so they are not part of the digest.
-    ///
-    /// Set its fields instead of replacing it: it also stores the declarations that this struct has no field for.
-    #[serde(rename = "extension", default, skip_serializing_if = "of_desired::is_empty", with = "of_desired")]
+    #[serde(skip)]
     pub connector_rules: ConnectorRules,
     /// The services whose consumer group is derived from their name. Nothing is applied for them, so they are not part
     /// of the digest.
@@ -78,6 +81,30 @@ pub struct Desired {
     /// The environment that is applied. If set, ownership records store it.
     #[serde(skip)]
     pub environment: Option<DesiredEnvironment>,
+    /// The resources to which the plan is limited. It is an option of the command.
+    #[serde(skip)]
+    pub selection: Option<Selection>,
+    /// The subjects to delete permanently; empty for all that are deleted. It is an option of the command.
+    #[serde(skip)]
+    pub purge: Option<BTreeSet<String>>,
+}
+
+/// The versions of subjects that keys or references are pinned to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PinnedVersions {
+    /// The subjects that only keys with a `key_version` use.
+    #[serde(rename = "pinned_key_subjects", skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) key_subjects: BTreeSet<String>,
+    /// The earlier versions of managed subjects, by pinned subject.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) earlier_versions: BTreeMap<Subject, DesiredSubject>,
+}
+
+impl PinnedVersions {
+    fn is_empty(&self) -> bool {
+        self.key_subjects.is_empty() && self.earlier_versions.is_empty()
+    }
 }
 
 /// The ACLs, users and quotas that a manifest declares.
@@ -144,6 +171,20 @@ pub struct Observed {
     /// The Connect cluster, if the manifest declares or owns a connector.
     #[serde(default, skip_serializing_if = "ObservedConnect::is_unasked")]
     pub connect: ObservedConnect,
+    /// What the ownership topic has besides the ownership records.
+    #[serde(skip)]
+    pub recorded: Recorded,
+    /// The state of the subjects that the plan may delete.
+    #[serde(skip)]
+    pub deletable: DeletableSubjects,
+}
+
+/// What earlier runs have recorded for comparisons.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Recorded {
+    /// The last applied commit of the manifest, by environment.
+    pub(crate) last_applied: BTreeMap<String, CommitId>,
+    pub(crate) baselines: Baselines,
 }
 
 /// The SCRAM users and client quotas of a cluster.
@@ -172,9 +213,6 @@ impl Desired {
         for topic in topology.services.iter().flat_map(|service| topology.flow_topics(service)) {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of_flow(topic));
         }
-        for name in topology.topics_with_default_replicas() {
-            desired.topics.entry(name).and_modify(|topic| topic.replication_factor = DEFAULT_REPLICAS);
-        }
         for found in topology.subject_versions().into_iter().filter(|found| found.is_managed) {
             desired.add_version(topology, &found);
         }
@@ -186,7 +224,7 @@ impl Desired {
             let topics = topics.map(|topic| (topology[topic.value].name.clone(), service.name.to_string()));
             desired.aggregates.extend(topics);
         }
-        desired.extension_mut().pinned_key_subjects = topology.pinned_key_subjects();
+        desired.pinned.key_subjects = topology.pinned_key_subjects();
         desired.readers = topology.services.iter().filter_map(|service| DesiredReader::of(topology, service)).collect();
         desired
     }
@@ -248,6 +286,11 @@ impl Desired {
             claimant.deletion = Some(Deletion { accepted, everything: true });
         }
         nothing
+    }
+
+    /// Whether a subject gets no further version, because no writer needs the id of its declared schema.
+    pub(crate) fn keeps_versions(&self, subject: &Subject) -> bool {
+        self.pinned.key_subjects.contains(subject.as_str())
     }
 
     pub(crate) fn topic(&self, name: &str) -> Option<&DesiredTopic> {
@@ -332,7 +375,7 @@ mod without_reasons {
     use std::collections::BTreeMap;
 
     use serde::{Deserialize as _, Deserializer, Serializer};
-    use topology::access::Acl;
+    use topology::internal::access::Acl;
 
     pub(crate) fn serialize<S: Serializer>(acls: &BTreeMap<Acl, String>, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(acls.keys())

@@ -4,7 +4,7 @@ pub(crate) mod model;
 mod pinned;
 mod sharing;
 pub(crate) mod deletion;
-mod observe;
+pub(crate) mod observe;
 pub(crate) mod diff;
 pub(crate) mod contracts;
 pub(crate) mod differences;

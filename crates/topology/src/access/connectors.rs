@@ -1,7 +1,7 @@
 //! Derives the ACLs of connectors, and of the workers that the exports deploy.
 
 use super::{Need, Operation, Resource, Right};
-use crate::ir::{Connector, ConnectorKind, SourceTopicRole, TopicId, Topology};
+use crate::internal::ir::{Connector, ConnectorKind, SourceTopicRole, TopicId, Topology};
 use crate::name::PrincipalName;
 use crate::source::Location;
 

@@ -6,7 +6,7 @@ use super::{Operation, Pattern, Resource, Right, needs};
 use crate::testing::{SHOP, findings, load_manifest, load_section, section_findings};
 
 /// Formats the needed ACLs of a manifest, one per line, with the source text that causes each.
-fn format_acls(loaded: &crate::load::Loaded) -> String {
+fn format_acls(loaded: &crate::internal::load::Loaded) -> String {
     let topology = loaded.topology.as_ref().expect("the manifest is a mapping");
     let mut text = String::new();
     for need in needs(topology) {

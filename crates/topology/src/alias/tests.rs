@@ -1,7 +1,7 @@
 //! Tests that old names behave like the current names, and are never suggested.
 
 use super::{CODES, stable_code};
-use crate::check;
+use crate::check::check;
 use crate::explain::{explain, rules};
 use crate::testing::{load_section, section_findings};
 

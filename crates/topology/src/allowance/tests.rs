@@ -1,6 +1,6 @@
 //! Tests of the scope of `allow` entries, and of the warnings about unused entries.
 
-use crate::check;
+use crate::check::check;
 use crate::testing::{load_section, render};
 
 /// The rendered findings of a manifest, given without its first two lines.

@@ -70,7 +70,7 @@ processors:
             ("gzip", "gzpi"),
         ] {
             let loaded = load_section(&MANIFEST.replace(right, wrong));
-            let fix = crate::check(&loaded).into_iter().find_map(|finding| finding.fix).expect(wrong);
+            let fix = crate::check::check(&loaded).into_iter().find_map(|finding| finding.fix).expect(wrong);
             let mut text = loaded.sources.get(fix.location.file).text.clone();
             text.replace_range(fix.location.span.range(), &fix.replacement);
             assert!(text.ends_with(MANIFEST), "{wrong}: {text}");

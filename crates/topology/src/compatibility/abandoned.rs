@@ -8,7 +8,7 @@ use std::mem::discriminant;
 
 use super::state::{described, described_key};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, FlowTopic, Gives, Processor, Service, Stage, Topology};
+use crate::internal::ir::{FlowRole, FlowTopic, Gives, Processor, Service, Stage, Topology};
 use crate::name::StageName;
 
 /// The code of an internal topic that the flow no longer reads.

@@ -14,7 +14,8 @@ use super::identity::topic_names;
 use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Schema, Subject, Topology};
+use crate::internal::ir::{Schema, Subject, Topology};
+use crate::levels::with_levels;
 use crate::source::FileId;
 
 /// The code for a required deployment order.
@@ -38,7 +39,7 @@ pub struct Promise {
 /// The result of comparing a topology with an earlier revision.
 #[derive(Debug, Default)]
 pub struct Comparison {
-    /// The findings that no `allow` entry suppresses.
+    /// The findings that no `allow` entry suppresses, at the levels that the manifest sets.
     pub findings: Vec<Diagnostic>,
     /// The suppressed findings, as advice with the reason of their `allow` entry, so that a reviewer still sees these
     /// changes.
@@ -89,7 +90,7 @@ pub fn compare(
     let is_visible = |code: &str| is_visible(code) && code != super::ENCODING_CHANGED;
     let was_checked = |code: &str| new.damage.is_empty() && CODES.contains(&code) && is_visible(code);
     let reported = allowance::remove_allowed(new, found, was_checked);
-    Comparison { findings: [reported, hidden].concat(), allowed }
+    Comparison { findings: with_levels(new, [reported, hidden].concat()), allowed }
 }
 
 /// Compares the schema of each subject with its earlier version.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::ir::{Side, TopicId, Topology};
+use crate::internal::ir::{Side, TopicId, Topology};
 
 /// The services that use a schema.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::admin::internal::BackfillRequest;
 
 use super::derivable::derivable_branches;
-use crate::ir::{Aggregate, ChangelogMode, Join, Operation, Processor, Service, Stage, StageId, Topology};
+use crate::internal::ir::{Aggregate, ChangelogMode, Join, Operation, Processor, Service, Stage, StageId, Topology};
 
 type Stages = BTreeSet<StageId>;
 

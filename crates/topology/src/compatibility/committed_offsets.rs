@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Reading, Service, Start, Topology};
+use crate::internal::ir::{Reading, Service, Start, Topology};
 use crate::name::{GroupId, TopicName};
 use crate::rule::STARTS_OVER;
 

@@ -6,7 +6,7 @@ use codec::internal::dropped::DroppedStages;
 use super::paths::findings::{self, RefusedFlow};
 use super::store_change::StoreChange;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, Processor, Service, Topology};
+use crate::internal::ir::{FlowRole, Processor, Service, Topology};
 use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 

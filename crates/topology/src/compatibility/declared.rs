@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use schema::{Document, Referenced, Source, Strictness};
 
-use crate::ir::{Schema, SchemaFile, Side, Subject, Topology};
+use crate::internal::ir::{Schema, SchemaFile, Side, Subject, Topology};
 use crate::name::TopicName;
 use crate::source::FileId;
 

@@ -8,7 +8,7 @@ use codec::internal::reported::{DERIVABLE, DERIVED_FROM, READS_VALUES, record};
 use codec::state_identity::{Dependency, DependencyKind, digest, tokens};
 
 use super::identity::StateIdentities;
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, Function, Operation, Outcome, Part, Processor, RecordContext, Retractions, RowKey, Service, Sink, Stage,
     StageId, Topology,
 };

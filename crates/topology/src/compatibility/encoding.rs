@@ -11,7 +11,7 @@ use codec::internal::{SchemaText, encode_identically};
 use schema::{Document, Format};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology, subject_context,
 };
 use crate::rule::Rule;
@@ -111,8 +111,8 @@ fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -
         let is_changed = now.external.is_some() && now.key.value != before.key.value;
         return is_changed.then_some(("the keys had another format", REVERT));
     }
-    let is_plain = new.is_unframed(now, Side::Key);
-    if is_plain != old.is_unframed(before, Side::Key) {
+    let is_plain = now.is_unframed(Side::Key);
+    if is_plain != before.is_unframed(Side::Key) {
         return now.external.map(|_| ("the keys had another framing", REVERT));
     }
     let all_remain = |is_same: &dyn Fn(SchemaId, SchemaId) -> bool| {
@@ -138,7 +138,7 @@ fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -
     if !all_remain(&|id, then| key_context((new, now), id) == key_context((old, before), then)) {
         return Some(("this schema moves to another registry context, which has its own ids", REVERT));
     }
-    match (old.key_version(before), new.key_version(now)) {
+    match (before.key_version(), now.key_version()) {
         (Some(then), version) if version != Some(then) => Some(("`key_version` has changed", PIN)),
         (None, None) if !has_same_ids => Some((
             "this schema or a reference has changed, so it gets another id",

@@ -2,7 +2,7 @@
 
 use std::mem::discriminant;
 
-use crate::ir::{Cluster, Environment, Topology};
+use crate::internal::ir::{Cluster, Environment, Topology};
 
 /// What two environments have in common, from the strongest evidence to none.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

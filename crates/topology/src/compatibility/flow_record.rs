@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, Link, TopicGraph};
 
-use crate::ir::{Environment, FlowRole, Gives, Join, Operation, Processor, Service, StageId, Start, TopicId, Topology};
+use crate::internal::ir::{
+    Environment, FlowRole, Gives, Join, Operation, Processor, Service, StageId, Start, TopicId, Topology,
+};
 use crate::kafka::acl::{self, Acl, Resource};
 use crate::name::ServiceName;
 

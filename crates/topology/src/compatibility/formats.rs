@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Payload, Side, Topic, Topology};
+use crate::internal::ir::{Payload, Side, Topic, Topology};
 use crate::rule::PRIMITIVE_CHANGED;
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
@@ -17,14 +17,12 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         if is_table_json(old, previous, side) && is_table_json(new, topic, side) {
             return None;
         }
-        let is_reframed = old.is_unframed(previous, side) != new.is_unframed(topic, side);
+        let is_reframed = previous.is_unframed(side) != topic.is_unframed(side);
         let format: &str = match before {
             Payload::String => "string",
             Payload::Int => "int",
             Payload::Long => "long",
-            Payload::Schema(_) if old.is_unframed(previous, side) && is_reframed => {
-                &format!("{}: none", side.framing_key())
-            }
+            Payload::Schema(_) if previous.is_unframed(side) && is_reframed => &format!("{}: none", side.framing_key()),
             Payload::Schema(_) | Payload::OneOf(_) if is_reframed => &format!("{}: confluent", side.framing_key()),
             Payload::Nothing | Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_) => return None,
         };
@@ -43,6 +41,6 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 
 /// Whether one side of a topic is the JSON of a table, whose bytes are the same with and without schema files.
 fn is_table_json(topology: &Topology, topic: &Topic, side: Side) -> bool {
-    (topic.payload(side).value == Payload::String || topology.is_unframed(topic, side))
+    (topic.payload(side).value == Payload::String || topic.is_unframed(side))
         && topology.captured_tables().any(|table| topology[table.topic].name == topic.name)
 }

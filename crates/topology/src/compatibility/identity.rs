@@ -32,7 +32,7 @@ use schema::avro::NamedKind;
 use super::derivable::{self, derivable_branches};
 use super::store_change::StoreChange;
 use crate::case::snake_case;
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
     Setting, SettingKind, Stage, StageId, Topic, Topology,
 };

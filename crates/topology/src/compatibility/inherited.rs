@@ -6,7 +6,7 @@
 
 use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Allowance, Topology};
+use crate::internal::ir::{Allowance, Topology};
 use crate::rule::STATE_CHANGED;
 
 /// Returns, as warnings, the errors in `findings` that only an inherited `allow` entry suppresses.

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Environment, Service, Topic, Topology};
+use crate::internal::ir::{Environment, Service, Topic, Topology};
 use crate::name::TopicName;
 use crate::rule::Rule;
 
@@ -85,7 +85,7 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
     let existing = old.schemas().filter(|(id, _)| old.subject_excluded_by(*id).is_none());
     let existing = existing.filter_map(|(id, _)| old.declared_subject(id));
     let existing: BTreeSet<_> = existing.map(|subject| (&subject.name.value, subject.version)).collect();
-    let subjects = new.environment_extension(now).schemas.absent.iter().filter_map(|(id, list)| {
+    let subjects = now.overrides.schemas.absent.iter().filter_map(|(id, list)| {
         let subject = new.declared_subject(*id).filter(|subject| !subject.is_external)?;
         existing
             .contains(&(&subject.name.value, subject.version))

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Allowance, Topology, Version};
+use crate::internal::ir::{Allowance, Topology, Version};
 use crate::rule::{BREAKING_CHANGE, Rule};
 use crate::source::Spanned;
 

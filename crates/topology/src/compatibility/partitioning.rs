@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::encoding::registration;
 use super::state::described;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{FlowRole, Service, Stage, Topic, Topology};
+use crate::internal::ir::{FlowRole, Service, Stage, Topic, Topology};
 use crate::name::TopicName;
 
 /// The code for keys that move away from their state because the hashed schema id changes.
@@ -80,7 +80,7 @@ impl Keyed<'_> {
             registration(self.topology, self.stage.key) != registration(earlier.topology, earlier.stage.key);
         let (message, note, help) = match (self.declared.first(), earlier.declared.first()) {
             (Some(_), Some(_)) if has_new_id => {
-                let unpinned = self.declared.iter().find(|topic| self.topology.key_version(topic).is_none())?;
+                let unpinned = self.declared.iter().find(|topic| topic.key_version().is_none())?;
                 return Some(self.of_declared(unpinned));
             }
             (Some(_), None) | (None, Some(_)) => (

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, GroupInput, Link};
 
 use self::difference::PathDifference;
-use crate::ir::{Operation, Topology};
+use crate::internal::ir::{Operation, Topology};
 
 /// The flows before and after an edit.
 #[derive(Debug)]

@@ -9,7 +9,9 @@ use std::collections::BTreeSet;
 use codec::offset_metadata::PendingResults;
 
 use super::identity::{row_holders, topic_names};
-use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, TopicId, Topology};
+use crate::internal::ir::{
+    FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, TopicId, Topology,
+};
 use crate::source::Spanned;
 
 impl Topology {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use codec::flow_record::TopicGraph;
 
 use super::flow_record::{links, without_links};
-use crate::ir::{ChangelogMode, Function, Join, Operation, Outcome, Processor, Service, StageId, Topology};
+use crate::internal::ir::{ChangelogMode, Function, Join, Operation, Outcome, Processor, Service, StageId, Topology};
 
 /// A changelog or sink whose records depend on the earlier rows of a `table`, which compaction removes.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -139,7 +139,8 @@ processors:
       count:  { from: unique, aggregate: count(), into: long }
 ";
         let read = |_: &str| Err(std::io::Error::other("there are no other files"));
-        let topology = crate::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+        let topology =
+            crate::internal::load::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
         assert_eq!(stores_downstream(&topology, "sales"), BTreeSet::from([("report".to_owned(), "count".to_owned())]));
     }
 
@@ -170,7 +171,8 @@ processors:
       more:   { from: worth, sink: worth }
 ";
         let read = |_: &str| Err(std::io::Error::other("there are no other files"));
-        let topology = crate::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+        let topology =
+            crate::internal::load::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
         let expected = ["shop-report-spend-changelog", "spend"].map(|topic| TableLookup {
             table: "prices".to_owned(),
             store: Some("shop-report-prices-changelog".to_owned()),

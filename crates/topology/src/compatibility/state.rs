@@ -21,14 +21,14 @@ use super::identity;
 use super::store_change::StoreChange;
 use super::stored::{LOSSY, RowSchemas, Unreadable};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, StageId, TimeZone,
     Topology, WindowShape,
 };
+use crate::internal::rust::json::logical::logical_types;
+use crate::internal::rust::record;
 use crate::name::{StageName, TopicName};
 use crate::rule::STATE_CHANGED;
-use crate::rust::json::logical::logical_types;
-use crate::rust::record;
 use crate::source::Location;
 
 /// The code for a stage that would start with empty state.
@@ -285,7 +285,7 @@ impl StatefulStage<'_> {
     }
 
     fn schemas(&self) -> Option<RowSchemas> {
-        Some(RowSchemas::declared(self.topology, &self.topology.stored_rows(self.processor, self.id)?))
+        Some(self.topology.row_schemas(&self.topology.stored_rows(self.processor, self.id)?))
     }
 
     /// The first difference from the earlier stage, and its consequence.

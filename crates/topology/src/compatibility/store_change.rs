@@ -12,7 +12,7 @@ use codec::state_identity::{DependencyKind, StateIdentity};
 
 use super::STATE_LEFT_BEHIND;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Processor, Service, Stage, format_duration};
+use crate::internal::ir::{Processor, Service, Stage, format_duration};
 use crate::rule::STATE_CHANGED;
 
 /// What an accepted edit does to one state store.

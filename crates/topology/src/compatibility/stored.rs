@@ -12,7 +12,7 @@ use schema::avro::{NamedKind, Type};
 use schema::compatibility::{Difference, Effect, Policy, compare};
 use schema::{Document, Format, Referenced, Source, Strictness};
 
-use crate::ir::{Payload, StoredRows, Topology};
+use crate::internal::ir::{Payload, StoredRows, Topology};
 
 /// The compatibility rules for Avro schema changes that are compatible, but alter stored values.
 pub(super) const LOSSY: [&str; 2] = ["FIELD_RENAMED", "LOSSY_PROMOTION"];
@@ -78,9 +78,15 @@ impl From<LostField> for Unreadable {
     }
 }
 
-impl RowSchemas {
+impl Topology {
     /// The schemas that the manifest declares for a stage.
-    pub fn declared(topology: &Topology, stored: &StoredRows) -> Self {
+    pub fn row_schemas(&self, stored: &StoredRows) -> RowSchemas {
+        RowSchemas::of_stage(self, stored)
+    }
+}
+
+impl RowSchemas {
+    pub(crate) fn of_stage(topology: &Topology, stored: &StoredRows) -> Self {
         let values = stored.accumulator.iter().flat_map(|stored| &stored.values);
         let values =
             values.map(|value| Row::parse(RowType { is_wrapped: false, schemas: Vec::from_iter(value.clone()) }));

@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::environments::{Evidence, pairs};
 use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Environment, Payload, Topic, TopicId, Topology, format_duration};
+use crate::internal::ir::{Environment, Payload, Topic, TopicId, Topology, format_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
 use crate::rule::{FEWER_PARTITIONS, Rule};

@@ -7,7 +7,7 @@
 use super::identity::{predecessor, same_stage};
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Service, Topology};
+use crate::internal::ir::{Service, Topology};
 use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::draft::{Draft, Slot};
 use super::node::Part;
-use crate::access::{Acl, Operation, Pattern, Resource, Right};
+use crate::internal::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::source::Location;
 
 /// One ACL as a file declares it. Tools use Kafka's keywords, but differ in letter case and separators.

@@ -10,7 +10,7 @@ use super::connectors::Drafted;
 use super::draft::Draft;
 use super::{paths, properties};
 use crate::diagnostic::Diagnostic;
-use crate::ir::ConnectorKind;
+use crate::internal::ir::ConnectorKind;
 use crate::source::{FileId, Location};
 
 const CLASS: &str = "connector.class";

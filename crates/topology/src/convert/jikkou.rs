@@ -10,7 +10,7 @@ use super::draft::{Declared, DeclaredSubject, Draft, Slot, Text};
 use super::node::{Kind, Node, Section, Settings, unknown_settings};
 use super::number::whole;
 use super::{connectors, quotas, subjects};
-use crate::ir::{Credentials, ScramMechanism, Trait};
+use crate::internal::ir::{Credentials, ScramMechanism, Trait};
 
 const UNKNOWN: &str = "Jikkou has no such key";
 /// The SCRAM iteration count that Jikkou uses by default.

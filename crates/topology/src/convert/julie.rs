@@ -20,8 +20,8 @@ use super::acls::Target;
 use super::draft::{Declared, DeclaredSubject, Draft, Slot, Text};
 use super::node::{Node, Part, Section, Settings, unknown_settings};
 use super::{quotas, subjects};
-use crate::access::Resource;
-use crate::ir::Trait;
+use crate::internal::access::Resource;
+use crate::internal::ir::Trait;
 
 const UNKNOWN: &str = "JulieOps has no such key";
 const NO_EQUIVALENT: &str = "the manifest has no equivalent";

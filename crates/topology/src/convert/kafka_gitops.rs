@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use super::acls::{Grantee, Rule, Target};
 use super::draft::{Declared, Draft, Slot};
 use super::node::{Kind, Node, Part, Section};
-use crate::access::Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
-use crate::access::Resource::{Group, Topic};
+use crate::internal::access::Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
+use crate::internal::access::Resource::{Group, Topic};
 use crate::source::Location;
 
 const KEYS: [&str; 6] = ["settings", "topics", "services", "users", "customServiceAcls", "customUserAcls"];

@@ -2,7 +2,7 @@
 
 use super::draft::Draft;
 use super::node::Section;
-use crate::ir::{Clients, Limits, Quota, Trait, Usage};
+use crate::internal::ir::{Clients, Limits, Quota, Trait, Usage};
 
 /// The camel-case quota names that some tools use. The other tools use Kafka's names.
 const USAGES: [(&str, Usage); 4] = [

@@ -5,8 +5,8 @@ use super::acls::{self, Rule};
 use super::draft::{Declared, Draft};
 use super::node::{Kind, Node, Part, Section};
 use super::{connectors, quotas};
-use crate::access;
-use crate::ir::{ScramMechanism, Trait};
+use crate::internal::access;
+use crate::internal::ir::{ScramMechanism, Trait};
 
 const KUBERNETES_ONLY: &str = "it applies only to Kubernetes";
 const UNKNOWN: &str = "Strimzi has no such key";

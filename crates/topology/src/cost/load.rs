@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
 
-use crate::ir::{Connector, Processor, Service, Topic, TopicId, Topology, Traffic};
+use crate::internal::ir::{Connector, Processor, Service, Topic, TopicId, Topology, Traffic};
 
 /// The input of an estimate.
 #[derive(Clone, Debug, Default)]
@@ -101,9 +101,15 @@ const BATCH_OVERHEAD: f64 = 61.0;
 const LINGER: f64 = 0.005;
 const MAX_BATCH_RECORDS: f64 = 10_000.0;
 
+impl Topology {
+    /// The load that its declared traffic causes.
+    pub fn cost_load(&self) -> Load {
+        Load::declared(self)
+    }
+}
+
 impl Load {
-    /// The load of a system.
-    pub fn of(topology: &Topology) -> Self {
+    pub(crate) fn declared(topology: &Topology) -> Self {
         let readers = readers(topology);
         let groups = |id: TopicId| readers.get(&id).copied().unwrap_or(0);
         let all = topology.topics.iter().enumerate();
@@ -264,7 +270,7 @@ fn declared(topic: &Topic, groups: u32) -> TopicLoad {
         owner: topic.owner.as_ref().map(|owner| owner.value.clone()),
         is_internal: false,
         partitions,
-        replicas: topic.replication_factor.value.get(),
+        replicas: topic.replication_factor.value.estimate().get(),
         written: rate * record / MIB,
         peak: topic.traffic.as_ref().map_or(1.0, |traffic| traffic.peak),
         groups: groups.saturating_add(topic.traffic.as_ref().map_or(0, |traffic| traffic.readers)),
@@ -358,12 +364,12 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
                 // Consumed repartition records are purged, which can take an hour.
                 Kept::Hours(retention_hours(&topic.config).map_or(1.0, |hours| hours.min(1.0)), None)
             },
-            ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())
+            ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.estimate().get())
         });
     }
     own.extend(topology.failure_topics(service).into_iter().map(|topic| TopicLoad {
         kept: retention_hours(&topic.config).map_or(Kept::Assumed(HOURS_PER_YEAR), |hours| Kept::Hours(hours, None)),
-        ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())
+        ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.estimate().get())
     }));
     own
 }

@@ -7,7 +7,7 @@ use crate::testing::{SHOP, load_manifest, load_section, render};
 fn load_of(section: &str) -> Load {
     let loaded = load_section(section);
     assert_eq!(render(&loaded.sources, &loaded.diagnostics), "");
-    Load::of(&loaded.topology.unwrap())
+    loaded.topology.unwrap().cost_load()
 }
 
 /// The load of one topic with the given MiB/s. Each record has 100 KiB, so that the per-record overhead is negligible.
@@ -119,7 +119,7 @@ fn internet_egress_has_tiered_prices() {
 
 #[test]
 fn topics_and_services_together_cost_the_total() {
-    let load = Load::of(&load_manifest(SHOP).topology.unwrap());
+    let load = load_manifest(SHOP).topology.unwrap().cost_load();
     for provider in Provider::ALL {
         let estimate = estimate(provider, &load, &Prices::published(), None).unwrap();
         let services = estimate.lines.iter().filter(|line| line.share == Share::Services);

@@ -1,5 +1,7 @@
 //! Completes keys, enumerated values and names. It works on outlines, so the YAML need not parse.
 
+use schema::compatibility::Effect;
+
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -10,7 +12,7 @@ use super::variables::Flow;
 use crate::explain;
 use crate::grammar::environment::{CLUSTER, PROVIDERS};
 use crate::grammar::{self, MANIFEST, MapKey, Shape, Symbol, Type};
-use crate::load::ProjectFiles;
+use crate::internal::load::ProjectFiles;
 use crate::rule::can_be_allowed;
 use crate::source::FileId;
 
@@ -126,7 +128,14 @@ impl Completer<'_> {
             }
             Type::Map(MapKey::LintCode, _) => {
                 let allowed = explain::rules().filter(|rule| can_be_allowed(rule.code, rule.severity));
-                allowed.map(|rule| CompletionKind::Value.item(rule.code, rule.summary)).collect()
+                let hazards = schema::compatibility::rules().filter(|rule| rule.effect == Effect::Risky);
+                let mut codes: Vec<_> = allowed.map(|rule| (rule.code, rule.summary)).collect();
+                for hazard in hazards {
+                    if codes.iter().all(|(code, _)| *code != hazard.name) {
+                        codes.push((hazard.name, hazard.what));
+                    }
+                }
+                codes.into_iter().map(|(code, summary)| CompletionKind::Value.item(code, summary)).collect()
             }
             _ => Vec::new(),
         }

@@ -8,7 +8,7 @@ use super::index::{Index, Name};
 use crate::effective::Entry;
 use crate::explain;
 use crate::grammar::{MapKey, Symbol, Type};
-use crate::ir::{Connector, Payload, Service, TopicId, Topology};
+use crate::internal::ir::{Connector, Payload, Service, TopicId, Topology};
 use crate::source::{FileId, Sources};
 
 /// The maximum number of readers or writers that are listed.
@@ -85,7 +85,7 @@ fn topic(topology: &Topology, id: TopicId, sources: &Sources) -> String {
     );
     for environment in &topology.environments {
         text += &format!("\nIn environment `{}`:\n\n", environment.name);
-        for setting in Entry::of_topic(topology, id, environment, sources).values {
+        for setting in Entry::for_topic(topology, id, environment, sources).values {
             text += &format!("- `{}: {}` ({})\n", setting.key, setting.value, setting.origin());
         }
     }

@@ -12,7 +12,7 @@ use super::{Project, was};
 use crate::check::check;
 use crate::diagnostic::{Diagnostic, Fix, Severity};
 use crate::grammar::Symbol;
-use crate::load::ProjectFiles;
+use crate::internal::load::ProjectFiles;
 use crate::name::{SchemaName, ServiceName, StageName, TopicName};
 use crate::source::{FileId, Location};
 use crate::syntax::{Kind, Tree, walk};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::Project;
-use crate::load::{DirectoryEntry, ProjectFiles};
+use crate::internal::load::{DirectoryEntry, ProjectFiles};
 use crate::source::FileId;
 
 pub(crate) struct Files(pub(crate) BTreeMap<&'static str, String>);

@@ -13,9 +13,9 @@ use super::cursor::Cursor;
 use super::outline::{Outline, ROOT};
 use crate::case::snake_case;
 use crate::diagnostic::Fix;
-use crate::ir::{Function, Schema, Side, Topology};
-use crate::load::ProjectFiles;
-use crate::rust::{RustType, checked_types, record};
+use crate::internal::ir::{Function, Schema, Side, Topology};
+use crate::internal::load::ProjectFiles;
+use crate::internal::rust::{RustType, checked_types, record};
 use crate::source::{FileId, Location};
 
 /// The keys that name the first input of a stage.

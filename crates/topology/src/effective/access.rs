@@ -4,8 +4,8 @@ use indexmap::IndexMap;
 use serde_json::Value as Json;
 
 use super::{Builder, Entry, Setting, scalar};
-use crate::access::{Acl, Need, listed, needs};
-use crate::ir::{Layer, PasswordSource, User};
+use crate::internal::access::{Acl, Need, listed, needs};
+use crate::internal::ir::{Layer, PasswordSource, User};
 use crate::source::Location;
 
 impl Builder<'_> {
@@ -57,7 +57,7 @@ impl Builder<'_> {
 
     /// A value of the entry at `declared`, which the environment may contain or override.
     fn access_setting(&self, key: &str, value: impl Into<Json>, declared: Location) -> Setting {
-        let own = self.topology.environment_extension(self.environment).access.as_ref();
+        let own = self.environment.overrides.access.as_ref();
         let overridden = own.and_then(|own| own.overrides.get(&declared));
         let overridden = overridden.filter(|entry| entry.keys.iter().any(|known| known == key));
         let location = overridden.map_or(declared, |entry| entry.location);

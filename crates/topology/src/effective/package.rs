@@ -1,7 +1,8 @@
-//! The declared values of `runtime` and `package`, which are the same in all environments.
+//! The declared values of `runtime`, `package` and `lints`, which are the same in all environments.
 
 use super::{Builder, Setting};
-use crate::ir::{JavaDependency, JavaPackage, Layer};
+use crate::grammar::word::text_of;
+use crate::internal::ir::{JavaDependency, JavaPackage, Layer, Lint};
 use crate::source::Location;
 
 impl Builder<'_> {
@@ -30,6 +31,13 @@ impl Builder<'_> {
         }
         settings.extend(package.java.iter().flat_map(|java| self.java(java)));
         settings
+    }
+
+    pub(super) fn lints(&self) -> Vec<Setting> {
+        let setting = |(code, Lint { level, layer }): (&&str, &Lint)| {
+            self.setting(code, text_of(&level.value), Some((*layer, level.location)))
+        };
+        self.topology.lints.iter().map(setting).collect()
     }
 
     fn java(&self, java: &JavaPackage) -> Vec<Setting> {

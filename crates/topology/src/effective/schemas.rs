@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Builder, Entry};
 use crate::grammar::word::text_of;
-use crate::ir::{Layer, Schema, SchemaId, Settings};
+use crate::internal::ir::{Layer, Schema, SchemaId, Settings};
 use crate::source::Location;
 
 impl Builder<'_> {
@@ -29,7 +29,7 @@ impl Builder<'_> {
             ("metadata", metadata.as_ref().map(|it| ("<set>".into(), it.location))),
             ("rules", rules.as_ref().map(|it| ("<set>".into(), it.location))),
         ];
-        let overridden = self.topology.environment_extension(self.environment).schemas.settings.get(&id);
+        let overridden = self.environment.overrides.schemas.settings.get(&id);
         let values = values.into_iter().filter_map(|(key, found)| {
             let (value, location) = found?;
             let is_own = overridden.is_some_and(|entry| entry.location.contains(location));

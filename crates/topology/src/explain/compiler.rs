@@ -6,7 +6,7 @@
 
 use super::Rule;
 use crate::diagnostic::Severity;
-use crate::ir;
+use crate::internal::ir;
 
 /// An example manifest with this filter expression.
 macro_rules! filter {

@@ -5,7 +5,7 @@ use crate::diagnostic::Severity;
 
 pub(super) const RULES: &[Rule] = &[
     Rule {
-        code: crate::compatibility::STARTS_OVER,
+        code: crate::internal::compatibility::STARTS_OVER,
         severity: Severity::Warning,
         summary: "A service with a new consumer group that reads the same topic as a removed service.",
         why: "A consumer group is named after its service, so a renamed service starts at the earliest offset and \
@@ -15,7 +15,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::STATE_CHANGED,
+        code: crate::internal::compatibility::STATE_CHANGED,
         severity: Severity::Error,
         summary: "A stateful stage whose schema, key type, functions, windows, partition count or retracted \
                   expressions differ from an earlier revision, or a removed stage whose results a sink still needs.",
@@ -28,7 +28,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::STATE_LEFT_BEHIND,
+        code: crate::internal::compatibility::STATE_LEFT_BEHIND,
         severity: Severity::Warning,
         summary: "A new stateful stage that appears to be a removed stage under another name.",
         why: "A state store is identified by the name of its stage, so the stage starts with empty state. `was: \
@@ -37,7 +37,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::TOPIC_ABANDONED,
+        code: crate::internal::compatibility::TOPIC_ABANDONED,
         severity: Severity::Warning,
         summary: "A repartition topic, or a subscription (`-questions`) or response (`-answers`) topic of a \
                   foreign-key join, that a flow no longer reads.",
@@ -48,7 +48,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::KEYS_MOVE,
+        code: crate::internal::compatibility::KEYS_MOVE,
         severity: Severity::Warning,
         summary: "A change that moves keys with a schema away from the partitions that hold their state.",
         why: "Producers of a declared topic hash the schema id with the key, and any change of the schema, even of a \
@@ -58,7 +58,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::AGGREGATES_MOVED,
+        code: crate::internal::compatibility::AGGREGATES_MOVED,
         severity: Severity::Error,
         summary: "An aggregate whose partition count differs from an earlier revision.",
         why: "Keys would move to partitions that do not have their events, so each aggregate would restart with empty \

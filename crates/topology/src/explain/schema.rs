@@ -5,7 +5,7 @@ use crate::diagnostic::Severity;
 
 pub(super) const RULES: &[Rule] = &[
     Rule {
-        code: crate::compatibility::ROLL_OUT,
+        code: crate::internal::compatibility::ROLL_OUT,
         severity: Severity::Advice,
         summary: "A schema change that requires consumers and producers to be deployed in a specific order.",
         why: "During a rolling upgrade, one version reads data that the other wrote. If the new schema can read old \
@@ -14,7 +14,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::NOT_COMPARED,
+        code: crate::internal::compatibility::NOT_COMPARED,
         severity: Severity::Warning,
         summary: "An earlier schema version that cannot be parsed, in a registry or in a revision of the project that \
                   has errors; or a revision that does not have the project.",
@@ -23,7 +23,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::SUBJECT_REMOVED,
+        code: crate::internal::compatibility::SUBJECT_REMOVED,
         severity: Severity::Warning,
         summary: "A subject that an earlier revision declared and this one does not.",
         why: "The topic still exists and holds records whose schema is no longer declared.",
@@ -31,7 +31,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::PRIMITIVE_CHANGED,
+        code: crate::internal::compatibility::PRIMITIVE_CHANGED,
         severity: Severity::Error,
         summary: "A key or value that was `string`, `int` or `long` in an earlier revision and has another format now, \
                   or a value with another `framing`.",
@@ -41,7 +41,7 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
-        code: crate::compatibility::FORMAT_CHANGED,
+        code: crate::internal::compatibility::FORMAT_CHANGED,
         severity: Severity::Error,
         summary: "A schema that replaces a schema of a different format.",
         why: "A reader of one format cannot read the other, so old and new consumers could each read only part of the \

@@ -22,7 +22,7 @@ fn codes(text: &str) -> BTreeSet<&'static str> {
     if ["record ", "protocol ", "namespace ", "import "].iter().any(|word| text.starts_with(word)) {
         return parse(&[File { name: "a.avdl", text }]).findings.iter().map(|finding| finding.code).collect();
     }
-    crate::check(&load_section(text)).iter().map(|finding| finding.code).collect()
+    crate::check::check(&load_section(text)).iter().map(|finding| finding.code).collect()
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn the_fixes_of_lint_rules_have_no_findings() {
         assert!(!rule.example.is_empty(), "{}", rule.code);
         let findings = load_section(rule.fix);
         assert!(findings.is_whole(), "{}: {:?}", rule.code, findings.diagnostics);
-        let others: Vec<_> = findings.topology.iter().flat_map(crate::lint).map(|finding| finding.code).collect();
+        let others: Vec<_> = findings.topology.iter().flat_map(crate::lint::lint).map(|finding| finding.code).collect();
         assert!(others.is_empty(), "{}: {others:?}\n{}", rule.code, rule.fix);
     }
 }
@@ -75,7 +75,7 @@ fn summaries_and_reasons_are_sentences() {
         // Only these findings may be mere advice, because they can have no fix: a deployment order, schema constructs
         // meant for other tools, versions of one type, intentional behaviour of a flow, and an unpublished price.
         let of_schemas = [
-            crate::compatibility::ROLL_OUT,
+            crate::internal::compatibility::ROLL_OUT,
             "schema::idl-ignored",
             "schema::ignored-attribute",
             "schema::any-json",

@@ -20,7 +20,7 @@ const TRANSPARENT: [&str; 11] = [
 ];
 
 /// A variable, followed by field names.
-#[derive(Debug)]
+#[derive(Debug, PartialEq)]
 pub(crate) struct Path {
     pub(crate) segments: Vec<String>,
     pub(crate) role: Role,

@@ -1,6 +1,6 @@
 //! Tests of which fixes are applied without review.
 
-use crate::editor::tests::Files;
+use crate::internal::editor::tests::Files;
 
 const HEAD: &str = "topology: shop\nversion: 1\n";
 

@@ -2,7 +2,7 @@
 
 use super::environment::ONLY_IN;
 use super::{Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::ir::ScramMechanism;
+use crate::internal::ir::ScramMechanism;
 use crate::kafka::acl::{Operation, Pattern};
 
 const PRINCIPAL: Key = key("principal", Type::Text, "The principal, such as `User:analytics`. Required.");

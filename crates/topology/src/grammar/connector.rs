@@ -2,7 +2,7 @@
 
 use super::environment::ONLY_IN;
 use super::{ALLOW, DOC, Key, Shape, Symbol, TEXT_MAP, Type, key, word};
-use crate::ir::DatabaseKind;
+use crate::internal::ir::DatabaseKind;
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 

@@ -1,7 +1,7 @@
 //! The keys of `delegations`.
 
 use super::{DOC, Key, Shape, Symbol, TEXTS, Type, key, word};
-use crate::ir::Action;
+use crate::internal::ir::Action;
 
 pub(super) const DELEGATIONS: Key = key(
     "delegations",

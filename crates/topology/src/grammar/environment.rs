@@ -10,7 +10,7 @@ use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FAC
 use super::word::{Mechanism, Provider};
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
-use crate::ir::{Coordination, SecurityProtocol};
+use crate::internal::ir::{Coordination, SecurityProtocol};
 use crate::platform::Platform;
 
 pub(crate) const ENVIRONMENT: Shape = Shape {

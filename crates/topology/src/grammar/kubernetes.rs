@@ -1,7 +1,7 @@
 //! The keys under `kubernetes` of a service or an environment.
 
 use super::{Key, Shape, TEXT_MAP, TEXTS, Type, key, word};
-use crate::ir::TaintEffect;
+use crate::internal::ir::TaintEffect;
 
 pub(super) const KUBERNETES_KEY: Key = key(
     "kubernetes",

@@ -5,7 +5,7 @@ use schema::compatibility::Level;
 use super::word::Cleanup;
 use super::{Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
 use crate::diagnostic::Severity;
-use crate::ir::{Guarantee, InternalKind, Medium, Required, Start, Then};
+use crate::internal::ir::{Guarantee, InternalKind, Medium, Required, Start, Then};
 use crate::kafka::acl::{Operation, Resource};
 
 const MATCHING: Key =

@@ -5,7 +5,7 @@ use schema::compatibility::{Level, Policy};
 
 use super::environment::ONLY_IN;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
-use crate::ir::{Mode, RuleKind, RuleMode};
+use crate::internal::ir::{Mode, RuleKind, RuleMode};
 
 const COMPATIBILITY: Key =
     key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's.");

@@ -8,7 +8,7 @@ use super::test::TEST;
 use super::topic::PAYLOAD;
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
-use crate::ir::{Database, Guarantee, Language, Medium, SettingKind, Start, Then};
+use crate::internal::ir::{Database, Guarantee, Language, Medium, SettingKind, Start, Then};
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 const TOPICS: Type = Type::List(&TOPIC);

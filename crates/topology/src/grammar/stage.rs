@@ -2,7 +2,7 @@
 
 use super::topic::PAYLOAD;
 use super::{ALLOW, MapKey, Shape, Symbol, Type, key, word};
-use crate::ir::{Emit, JoinKind, Lateness};
+use crate::internal::ir::{Emit, JoinKind, Lateness};
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 const INPUT: Type = Type::Reference(Symbol::Stage);

@@ -1,7 +1,7 @@
 //! The keys of a processor's `tests`.
 
 use super::{Key, MapKey, Shape, Symbol, TEXT_MAP, Type, key, word};
-use crate::ir::TestPartitions;
+use crate::internal::ir::TestPartitions;
 
 const IN: Key = key("in", Type::Reference(Symbol::Topic), "The input topic.");
 const KEY: Key = key("key", Type::Any, "The record key.");

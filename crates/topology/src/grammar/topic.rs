@@ -4,7 +4,7 @@ use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
 use super::word::{Cleanup, Framing, PAYLOAD_WORDS};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::ir::SubjectNameStrategy;
+use crate::internal::ir::SubjectNameStrategy;
 
 const PRIMITIVE: Type = Type::Word(|| PAYLOAD_WORDS.to_vec());
 const SCHEMA: Type = Type::Reference(Symbol::Schema);

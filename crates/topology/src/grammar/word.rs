@@ -4,10 +4,10 @@ use schema::Format;
 use schema::compatibility::{Level, Policy};
 
 use crate::diagnostic::Severity;
-use crate::ir::{
-    Action, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness, Medium,
-    Mode, Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
-    SubjectNameStrategy, TaintEffect, TestPartitions, Then,
+use crate::internal::ir::{
+    Action, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness,
+    LintLevel, Medium, Mode, Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol,
+    SettingKind, Start, SubjectNameStrategy, TaintEffect, TestPartitions, Then,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
@@ -61,8 +61,9 @@ pub(crate) enum Framing {
     None,
 }
 
+/// The `version` of a price file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Grammar;
+pub(crate) struct PriceFileVersion;
 
 impl Word for Provider {
     const NOUN: &'static str = "a cluster provider";
@@ -107,8 +108,14 @@ impl Word for crate::pricing::Provider {
     ];
 }
 
-impl Word for Grammar {
-    const NOUN: &'static str = "a manifest version";
+impl Word for LintLevel {
+    const NOUN: &'static str = "a lint level";
+    const WORDS: &'static [(&'static str, Self)] =
+        &[("allow", Self::Allow), ("warn", Self::Warn), ("deny", Self::Deny)];
+}
+
+impl Word for PriceFileVersion {
+    const NOUN: &'static str = "a version of the price file";
     const WORDS: &'static [(&'static str, Self)] = &[("1", Self)];
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::{Edge, EdgeKind, Graph, Node, NodeKind, edge, node, topic_id, values};
-use crate::ir::{ConnectorId, ConnectorKind, TopicId, Topology};
+use crate::internal::ir::{ConnectorId, ConnectorKind, TopicId, Topology};
 
 pub(super) fn id(connector: ConnectorId) -> String {
     format!("connector_{}", connector.index() + 1)

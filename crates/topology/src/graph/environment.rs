@@ -1,7 +1,9 @@
 //! The nodes of an environment: brokers, controllers and the registry.
 
 use super::{Edge, EdgeKind, Group, Node, NodeKind, boxed, edge, node};
-use crate::ir::{Cluster, Coordination, EmbeddedCluster, Environment, ExternalCluster, KafkaCluster, Registry};
+use crate::internal::ir::{
+    Cluster, Coordination, EmbeddedCluster, Environment, ExternalCluster, KafkaCluster, Registry,
+};
 
 pub(super) fn cluster(environment: &Environment) -> Group {
     let (title, nodes) = match &environment.cluster {

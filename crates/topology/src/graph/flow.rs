@@ -1,14 +1,14 @@
 //! The diagram of a processor's flow: its stages, the records between them, and its input and output topics.
 
 use super::{Edge, EdgeKind, Graph, NodeKind, boxed, distinct, edge, node, topic, topic_id, values};
-use crate::ir::{FlowRole, FlowTopic, Processor, Service, StageId, Topology};
+use crate::internal::ir::{FlowRole, FlowTopic, Processor, Service, StageId, Topology};
 
 /// The diagram of a processor's flow; `None` for other services. `about` returns details for each internal topic, such
 /// as its size.
 pub fn flow(topology: &Topology, service: &Service, about: impl Fn(&FlowTopic) -> String) -> Option<Graph> {
     let processor = service.processor()?;
     let own = topology.flow_topics(service);
-    let shared = distinct(service.reads().chain(service.writes())).map(|id| topic(topology, (id, &topology[id])));
+    let shared = distinct(service.reads().chain(service.writes())).map(|id| topic((id, &topology[id])));
     let internal = own.iter().enumerate();
     let internal = internal
         .map(|(index, topic)| node(internal_topic_id(index), NodeKind::Topic, topic.name.as_str(), about(topic)));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use indexmap::IndexMap;
 
 use super::{Edge, EdgeKind, Node, NodeKind, edge, node, topic_id, values};
-use crate::ir::{TopicId, Topology};
+use crate::internal::ir::{TopicId, Topology};
 
 /// The topics of the manifest that a principal may read and write.
 #[derive(Default)]

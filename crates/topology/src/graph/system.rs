@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::environment::{cluster, registry};
 use super::{Edge, EdgeKind, Graph, Group, NodeKind, boxed, connectors, edge, kind, node, services};
-use crate::ir::{Cluster, Connector, Coordination, Environment, Registry, Service, TopicId, Topology};
+use crate::internal::ir::{Cluster, Connector, Coordination, Environment, Registry, Service, TopicId, Topology};
 
 /// The deployment diagram: brokers, controllers, the registry, monitoring, and every service.
 pub fn system(topology: &Topology, environment: &Environment) -> Graph {

@@ -1,7 +1,7 @@
 //! Tests of the diagrams.
 
 use super::{Entry, Graph, Mark, data_flow, flow, graph, impact, lineage, system};
-use crate::ir::Topology;
+use crate::internal::ir::Topology;
 use crate::testing::{SHOP, chapters, load_manifest, load_section};
 
 /// The node names of a diagram. Highlighted nodes have a prefix.
@@ -19,7 +19,7 @@ fn names(graph: &Graph) -> String {
 }
 
 fn entry(topology: &Topology, noun: &str, name: &str) -> Entry {
-    Entry::all(topology).find(|entry| entry.noun() == noun && entry.name(topology) == name).unwrap()
+    super::entries(topology).find(|entry| entry.noun() == noun && super::entry_name(topology, *entry) == name).unwrap()
 }
 
 fn topic_lineage(topology: &Topology, name: &str) -> Graph {

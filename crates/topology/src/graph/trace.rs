@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     Edge, EdgeKind, Graph, Mark, NodeKind, connectors, data_flow, edge, full_data_flow, node, service_ids, topic_id,
 };
-use crate::ir::{ConnectorId, Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
+use crate::internal::ir::{ConnectorId, Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
 
 /// A declaration whose impact can be analyzed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,13 +22,6 @@ pub enum Entry {
 }
 
 impl Entry {
-    /// All topics, schemas and services.
-    pub fn all(topology: &Topology) -> impl Iterator<Item = Self> {
-        let topics = topology.topics().map(|(id, _)| Self::Topic(id));
-        let schemas = topology.schemas().map(|(id, _)| Self::Schema(id));
-        topics.chain(schemas).chain(topology.services().map(|(id, _)| Self::Service(id)))
-    }
-
     /// Its kind, as a noun.
     pub fn noun(self) -> &'static str {
         match self {
@@ -37,14 +30,21 @@ impl Entry {
             Self::Service(_) => "service",
         }
     }
+}
 
-    /// Its name, which is unique only within its kind.
-    pub fn name(self, topology: &Topology) -> &str {
-        match self {
-            Self::Topic(id) => topology[id].name.as_str(),
-            Self::Schema(id) => topology[id].name.as_str(),
-            Self::Service(id) => topology[id].name.as_str(),
-        }
+/// All topics, schemas and services.
+pub fn entries(topology: &Topology) -> impl Iterator<Item = Entry> {
+    let topics = topology.topics().map(|(id, _)| Entry::Topic(id));
+    let schemas = topology.schemas().map(|(id, _)| Entry::Schema(id));
+    topics.chain(schemas).chain(topology.services().map(|(id, _)| Entry::Service(id)))
+}
+
+/// The name of an entry, which is unique only within its kind.
+pub fn entry_name(topology: &Topology, entry: Entry) -> &str {
+    match entry {
+        Entry::Topic(id) => topology[id].name.as_str(),
+        Entry::Schema(id) => topology[id].name.as_str(),
+        Entry::Service(id) => topology[id].name.as_str(),
     }
 }
 
@@ -67,7 +67,7 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
         Entry::Service(id) => (service_ids(topology).swap_remove(id.index()), Vec::new()),
         Entry::Schema(id) => (schema_id(id), add_schema(&mut graph, topology, id)),
     };
-    affected(graph, topology, (&id, entry.name(topology)), topics)
+    affected(graph, topology, (&id, entry_name(topology, entry)), topics)
 }
 
 /// Like [`impact`], for a connector.

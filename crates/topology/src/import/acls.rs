@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::access::{Acl, Operation, Pattern, Resource, Right};
+use crate::internal::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::name::{GroupId, PrincipalName, TopicName};
 use crate::yaml::Yaml;
 

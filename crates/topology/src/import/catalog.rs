@@ -8,7 +8,7 @@ use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro, j
 use serde_json::Value;
 
 use super::FoundSubject;
-use crate::ir::subject_context;
+use crate::internal::ir::subject_context;
 
 /// The longest chain of references, which also stops a cycle.
 const MAX_DEPTH: usize = 64;

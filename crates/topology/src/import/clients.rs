@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::acls;
 use super::settings::size;
-use crate::access::{Acl, Right};
-use crate::ir::{Credentials, Quota, ScramMechanism, Trait, Usage};
+use crate::internal::access::{Acl, Right};
+use crate::internal::ir::{Credentials, Quota, ScramMechanism, Trait, Usage};
 use crate::name::UserName;
 use crate::yaml::Yaml;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use regex_lite::Regex;
 
-use crate::ir::{ConfigText, Connector, ConnectorKind, SourceModel, SourceTopicRole};
+use crate::internal::ir::{ConfigText, Connector, ConnectorKind, SourceModel, SourceTopicRole};
 use crate::name::{ConnectorName, TopicName};
 use crate::yaml::Yaml;
 

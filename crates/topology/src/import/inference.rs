@@ -11,7 +11,7 @@ use schema::{Document, Format};
 
 use super::catalog::{Catalog, VersionKey, record_name};
 use super::sample::{TopicSample, WriterSchema};
-use crate::ir::{Side, SubjectNameStrategy, subject_context};
+use crate::internal::ir::{Side, SubjectNameStrategy, subject_context};
 
 /// The strategies, most specific first.
 const STRATEGIES: [SubjectNameStrategy; 3] =

@@ -8,7 +8,7 @@ use super::inference::{Evidence, Inferred};
 use super::sample::TopicSample;
 use super::schemas::Schemas;
 use super::selection::Omission;
-use crate::ir::{Side, SubjectNameStrategy};
+use crate::internal::ir::{Side, SubjectNameStrategy};
 use crate::yaml::Yaml;
 
 /// What an import has read from the registry and from the records of a cluster.

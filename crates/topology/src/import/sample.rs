@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::Format;
 
-use crate::ir::Side;
+use crate::internal::ir::Side;
 
 /// What the sampled records of a topic show.
 #[derive(Clone, Debug, Default)]

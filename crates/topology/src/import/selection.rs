@@ -7,7 +7,7 @@ use glob::Pattern;
 use super::FoundTopic;
 use super::catalog::Catalog;
 use super::tools::Tools;
-use crate::ir::subject_context;
+use crate::internal::ir::subject_context;
 
 /// The patterns of `--include` and `--exclude`.
 #[derive(Debug, Default)]

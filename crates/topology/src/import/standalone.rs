@@ -6,7 +6,7 @@ use std::io;
 use serde_json::{Map, json};
 
 use super::catalog::{Catalog, VersionKey};
-use crate::ir::{SchemaId, Topology};
+use crate::internal::ir::{SchemaId, Topology};
 
 /// A project whose only topic has this version of a JSON Schema as its key, and that schema.
 pub fn json_key_project<'a>(catalog: &'a Catalog, key: VersionKey<'a>) -> Option<(Topology, SchemaId)> {
@@ -29,7 +29,7 @@ pub fn json_key_project<'a>(catalog: &'a Catalog, key: VersionKey<'a>) -> Option
     let topics = json!({ "keyed": { "key": "s0", "value": "bytes" } });
     let manifest = format!("topology: keys\nversion: 1\nschemas: {}\ntopics: {topics}\n", json!(schemas));
     let read = |path: &str| files.get(path).cloned().ok_or_else(|| io::Error::from(io::ErrorKind::NotFound));
-    let topology = crate::load("topology.yaml", manifest.as_str(), &read).topology?;
+    let topology = crate::internal::load::load("topology.yaml", manifest.as_str(), &read).topology?;
     let schema = *topology.schemas_of(topology.topics.first()?.key.value).first()?;
     Some((topology, schema))
 }

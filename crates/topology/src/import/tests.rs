@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 
 use schema::Format;
 
-use crate::access::{Acl, Operation, Pattern, Resource, Right, declared};
-use crate::ir::{Clients, Limit, Quota, ScramMechanism, Trait, Usage};
+use crate::internal::access::{Acl, Operation, Pattern, Resource, Right, declared};
+use crate::internal::ir::{Clients, Limit, Quota, ScramMechanism, Trait, Usage};
 
 use super::internal::{Catalog, Survey, import_surveyed};
 use super::{Details, Found, FoundAccess, FoundSubject, FoundTopic, Place, import, import_detailed};
@@ -92,8 +92,8 @@ fn imports_a_cluster_as_a_readable_manifest() {
     let files: BTreeMap<String, String> = imported.files;
     let read =
         |path: &str| files.get(path).map(|text| text.clone().into_bytes()).ok_or(std::io::ErrorKind::NotFound.into());
-    let loaded = crate::load("topology.yaml", files["topology.yaml"].clone().into_bytes(), &read);
-    assert_eq!(crate::check(&loaded), [], "the manifest has no findings");
+    let loaded = crate::internal::load::load("topology.yaml", files["topology.yaml"].clone().into_bytes(), &read);
+    assert_eq!(crate::check::check(&loaded), [], "the manifest has no findings");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The `access` section of a manifest. [`access`](crate::access) derives the ACLs that services need.
+//! The `access` section of a manifest. [`access`](crate::internal::access) derives the ACLs that services need.
 
 pub(super) mod overrides;
 
@@ -8,7 +8,7 @@ use crate::name::{GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
 /// The `access` section. Its presence means that the manifest manages ACLs.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Access {
     /// Its source location.
     pub declared: Location,
@@ -23,7 +23,7 @@ pub struct Access {
 }
 
 /// A grant of topic and group access to a principal.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Grant {
     /// The principal.
     pub principal: Spanned<PrincipalName>,

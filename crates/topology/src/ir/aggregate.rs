@@ -8,7 +8,7 @@ use crate::expression::Expression;
 use crate::source::{Location, Spanned};
 
 /// An aggregation of the records of each key.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Aggregate {
     /// The window. Default: no window.
     pub window: Option<Window>,
@@ -21,7 +21,7 @@ pub struct Aggregate {
 }
 
 /// The results of an aggregation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
 pub enum Results {
     /// A single value.
@@ -31,7 +31,7 @@ pub enum Results {
 }
 
 /// How one result of an aggregation is computed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
 pub enum Outcome {
     /// An aggregate function over the records.
@@ -56,7 +56,7 @@ pub enum Outcome {
 }
 
 /// The order of `max_by` or `min_by`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Ranking {
     /// The expression that is compared.
     pub by: Expression,
@@ -94,7 +94,7 @@ pub enum Function {
 }
 
 /// The window of an aggregation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Window {
     /// Its source location.
     pub declared: Location,

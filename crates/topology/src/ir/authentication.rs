@@ -8,7 +8,7 @@ use crate::source::{Location, Spanned};
 use crate::template::Template;
 
 /// The certificates and tokens with which clients authenticate in an environment.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Authentication {
     /// For the brokers. If it has a token, the SASL mechanism is `OAUTHBEARER`.
@@ -20,7 +20,7 @@ pub struct Authentication {
 }
 
 /// The certificates and the token for one kind of server. Paths are absolute, or relative to the manifest.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct ClientCredentials {
     /// A PEM file of CA certificates.
@@ -34,7 +34,7 @@ pub struct ClientCredentials {
 }
 
 /// A client certificate and its private key.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ClientCertificate {
     /// A PEM file with the certificate, followed by any intermediate certificates.
     pub cert_file: Template,
@@ -45,7 +45,7 @@ pub struct ClientCertificate {
 }
 
 /// Where bearer tokens come from.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub enum TokenSource {
     /// A token that does not change.
     Static(Template),
@@ -76,7 +76,7 @@ impl std::fmt::Debug for TokenSource {
 }
 
 /// A client of an identity provider.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct OidcClient {
     /// The URL of the token endpoint.
     pub endpoint: Template,

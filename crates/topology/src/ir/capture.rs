@@ -20,7 +20,7 @@ pub(crate) use mirror::Mirror;
 const JSON_CONVERTER: &str = "org.apache.kafka.connect.json.JsonConverter";
 
 /// The tables of a source, and the topics that Debezium needs besides theirs.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Capture {
     /// The kind of database.
@@ -40,7 +40,7 @@ pub struct Capture {
 }
 
 /// An entry of `tables`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct CapturedTable {
     /// `SCHEMA.TABLE`, as written.

@@ -12,7 +12,7 @@ use crate::source::{Location, Spanned};
 use crate::template::Template;
 
 /// The Connect cluster of an environment. It matters only if the environment has connectors.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Connect {
     /// The location of the key `connect`, if the environment has it.
@@ -34,7 +34,7 @@ pub struct Connect {
 }
 
 /// What supplies the workers of an environment.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub enum ConnectProvider {
     /// One worker that `up` starts. The default on a local cluster.
     #[default]

@@ -17,7 +17,7 @@ use crate::source::{Location, Spanned};
 const PREFIX_TRANSFORM: &str = "topologyPrefix";
 
 /// A Kafka Connect connector.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Connector {
     /// Its name, including the selected environment's prefix.
@@ -67,7 +67,7 @@ pub enum ConnectorKind {
 }
 
 /// An entry of the `config` of a connector or a worker.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ConfigEntry {
     /// The location of its key.
     pub key: Location,
@@ -100,7 +100,7 @@ pub struct MavenArtifact {
 }
 
 /// The values of a connector that one layer sets.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct ConnectorSettings {
     /// The maximum number of tasks.

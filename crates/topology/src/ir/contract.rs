@@ -1,5 +1,6 @@
 //! Schemas, their references, and their registry settings.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schema::Format;
@@ -8,7 +9,7 @@ use schema::compatibility::{Level, Policy};
 pub use schema::contract::{Metadata, Rule as DataRule, RuleKind, RuleMode, RuleSet};
 use serde::{Deserialize, Serialize};
 
-use super::{ChoiceId, FlowTopic, Input, Part, Payload, SchemaId, Service, Topic, Topology};
+use super::{ChoiceId, DeclaredSubject, FlowTopic, Input, Part, Payload, SchemaId, Service, Topic, Topology};
 use crate::name::SchemaName;
 use crate::source::{FileId, Location, Spanned};
 
@@ -34,6 +35,12 @@ pub struct Schema {
     pub settings: Settings,
     /// Its description.
     pub doc: Option<String>,
+    /// The responsible team.
+    pub owner: Option<Spanned<String>>,
+    /// Its `subject`, if it is registered under a name of its own.
+    pub(crate) subject: Option<DeclaredSubject>,
+    /// The schema that each entry of `references` names. Its file does not identify it, because schemas can share one.
+    pub(crate) references: BTreeMap<String, Spanned<SchemaName>>,
 }
 
 /// The format of a schema, with its record type.
@@ -86,7 +93,7 @@ pub struct Reference {
 }
 
 /// The registry settings of a subject. An absent setting uses the registry's default.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Settings {
     /// The compatibility level.
     pub compatibility: Option<Spanned<Level>>,
@@ -138,7 +145,7 @@ pub enum Side {
 }
 
 /// The alternatives of a key or value that can have one of several schemas.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Choice {
     /// At least two distinct schemas, each with the location of its name.
     pub schemas: Vec<Spanned<SchemaId>>,
@@ -301,9 +308,17 @@ impl Topic {
         }
     }
 
-    /// Whether `side` is the value and is plain JSON. [`Topology::is_unframed`] also covers keys.
+    /// Whether its keys or values are plain JSON, without the magic byte and a schema id.
     pub fn is_unframed(&self, side: Side) -> bool {
-        side == Side::Value && self.unframed.is_some()
+        self.unframed(side).is_some()
+    }
+
+    /// The location of its `key_framing: none` or `framing: none`.
+    pub fn unframed(&self, side: Side) -> Option<Location> {
+        match side {
+            Side::Key => self.unframed_keys,
+            Side::Value => self.unframed,
+        }
     }
 
     /// How the subjects of its keys or of its values are named.
@@ -316,6 +331,11 @@ impl Topic {
 }
 
 impl Side {
+    /// The manifest key that sets the framing of this side.
+    pub(crate) fn framing_key(self) -> &'static str {
+        if self == Self::Key { "key_framing" } else { "framing" }
+    }
+
     /// `key` or `value`.
     pub fn as_str(self) -> &'static str {
         match self {

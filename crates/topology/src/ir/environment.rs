@@ -37,7 +37,7 @@ pub struct Environment {
 }
 
 /// The value of a service's setting in an environment.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct EnvironmentSetting {
     /// The name of the service, as it is written.
     pub service: String,
@@ -50,7 +50,7 @@ pub struct EnvironmentSetting {
 }
 
 /// A Kafka cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Cluster {
     /// The embedded development cluster, which `up` starts as one process.
     Embedded(EmbeddedCluster),
@@ -61,7 +61,7 @@ pub enum Cluster {
 }
 
 /// The embedded cluster: one process that acts as all brokers, each in its own rack.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct EmbeddedCluster {
     /// The number of brokers. Default: 3.
     pub brokers: Spanned<NonZeroU32>,
@@ -70,7 +70,7 @@ pub struct EmbeddedCluster {
 }
 
 /// Apache Kafka on this machine.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct KafkaCluster {
     /// The version, such as `4.3.1`.
     pub version: Spanned<String>,
@@ -90,7 +90,7 @@ pub enum Coordination {
 }
 
 /// An externally managed cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ExternalCluster {
     /// `host:port` of at least one broker, as written: an entry may contain `${VARIABLE}`s.
     pub bootstrap_servers: Spanned<Vec<String>>,
@@ -101,7 +101,7 @@ pub struct ExternalCluster {
 }
 
 /// The security settings of clients.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Security {
     /// `security.protocol`. Default: plaintext.
     pub protocol: SecurityProtocol,
@@ -125,7 +125,7 @@ pub enum SecurityProtocol {
 }
 
 /// Kafka's `sasl.mechanism` and its credentials.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Sasl {
     /// The mechanism.
     pub mechanism: SaslMechanism,
@@ -136,7 +136,7 @@ pub struct Sasl {
 }
 
 /// A schema registry.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Registry {
     /// The built-in registry, which `up` starts on the environment's cluster.
     Local,

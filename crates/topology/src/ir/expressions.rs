@@ -132,7 +132,10 @@ impl Processor {
     }
 }
 
-fn mapped<'s>(mapping: &'s Mapping, into: &'s Spanned<Payload>) -> Vec<(&'s Expression, ExpressionRole<'s>)> {
+pub(crate) fn mapped<'s>(
+    mapping: &'s Mapping,
+    into: &'s Spanned<Payload>,
+) -> Vec<(&'s Expression, ExpressionRole<'s>)> {
     let field = |(position, mapped): (usize, &'s FieldMapping)| {
         (&mapped.expression, ExpressionRole::Field { position, name: &mapped.field, into })
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use indexmap::IndexMap;
 
-use super::{InternalKind, Reading, Service, Then, Topic, Topology};
+use super::{InternalKind, Reading, Replicas, Service, Then, Topic, Topology};
 use crate::name::TopicName;
 
 /// Kafka's default for `max.message.bytes`.
@@ -27,7 +27,7 @@ pub struct FailureTopic {
     /// partition, so that its records are in the order in which they failed.
     pub partitions: NonZeroU32,
     /// The highest replication factor of the service's input topics.
-    pub replication_factor: NonZeroU32,
+    pub replication_factor: Replicas,
     /// Kafka's topic configuration.
     pub config: IndexMap<String, String>,
 }
@@ -49,7 +49,7 @@ impl Topology {
         let topics = reading.failure_names().into_iter().filter_map(|(name, role)| {
             let widest = sources.iter().map(|topic| topic.partitions.value).max()?;
             let partitions = if role == FailureRole::DeadLetters { NonZeroU32::MIN } else { widest };
-            let replication_factor = sources.iter().map(|topic| topic.replication_factor.value).max()?;
+            let replication_factor = self.inherited_replicas(service.reads_as_group());
             let config = config(self.failure_retention(service, role), &sources);
             Some(FailureTopic { name, role, partitions, replication_factor, config })
         });

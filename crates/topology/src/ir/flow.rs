@@ -131,7 +131,7 @@ pub enum Operation {
 }
 
 /// The destination of a sink.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Sink {
     /// The target topics; never empty. Each record goes to one of them.
     pub topics: Vec<Spanned<TopicId>>,
@@ -142,7 +142,7 @@ pub struct Sink {
 }
 
 /// The settings of an `enrich` stage.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Enrich {
     /// The maximum number of calls in flight per instance. Default: 16.
     pub concurrency: NonZeroU32,
@@ -153,7 +153,7 @@ pub struct Enrich {
 }
 
 /// The conversion of a legacy event type to a newer one.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Upcast {
     /// The legacy event type.
     pub old: Spanned<SchemaId>,
@@ -162,7 +162,7 @@ pub struct Upcast {
 }
 
 /// How a map computes the new value.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Mapping {
     /// One Rust expression whose type is that of `into`.
     Expression(Expression),
@@ -171,7 +171,7 @@ pub enum Mapping {
 }
 
 /// The expression for one field of a map, or for one header of a sink.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct FieldMapping {
     /// The name of the field in the schema, or of the header.
     pub field: Spanned<String>,
@@ -180,7 +180,7 @@ pub struct FieldMapping {
 }
 
 /// A join of the stage's first input with its second input.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Join {
     /// The join type, which determines whether unmatched records are emitted.
     pub kind: Spanned<JoinKind>,

@@ -1,16 +1,27 @@
 //! Services that share a process. A service with `runs_in` is a guest of the service that it names, its host.
 //!
-//! A guest is an external service with generated code, so nothing builds, launches or exports it.
+//! A guest has generated code, but nothing builds, launches or exports it.
 
 use std::iter::once;
 
-use super::{Service, Topology};
-use crate::source::Location;
+use super::{Implementation, Service, Topology};
+use crate::name::ServiceName;
+use crate::source::Spanned;
+
+impl Service {
+    /// The name of its host, if it is a guest.
+    pub fn runs_in(&self) -> Option<&Spanned<ServiceName>> {
+        match &self.implementation {
+            Implementation::Guest { host } => Some(host),
+            _ => None,
+        }
+    }
+}
 
 impl Topology {
     /// The service in whose process a service runs, if that is another one. A host has no host itself.
     pub fn host(&self, service: &Service) -> Option<&Service> {
-        let host = self.extensions.services.get(&service.name)?.host.as_ref()?;
+        let host = service.runs_in()?;
         self.services.iter().find(|known| known.name == host.value)
     }
 
@@ -21,17 +32,11 @@ impl Topology {
 
     /// The other services that run in the process of a service.
     pub fn guests<'t>(&'t self, host: &'t Service) -> impl Iterator<Item = &'t Service> {
-        let names = self.extensions.services.get(&host.name).into_iter().flat_map(|extension| &extension.guests);
-        names.filter_map(move |name| self.services.iter().find(|known| known.name == *name))
+        self.services.iter().filter(|service| service.runs_in().is_some_and(|named| named.value == host.name))
     }
 
     /// A service, followed by its guests.
     pub fn with_guests<'t>(&'t self, host: &'t Service) -> impl Iterator<Item = &'t Service> {
         once(host).chain(self.guests(host))
-    }
-
-    /// Where a service names its host.
-    pub(crate) fn runs_in(&self, service: &Service) -> Option<Location> {
-        Some(self.extensions.services.get(&service.name)?.host.as_ref()?.location)
     }
 }

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
 
-use super::{FailureRole, Service, TopicId, Topology};
+use super::{FailureRole, Replicas, Service, TopicId, Topology};
 use crate::name::TopicName;
 use crate::source::Spanned;
 
@@ -27,8 +27,7 @@ pub(crate) struct InternalTopic {
     pub(crate) name: TopicName,
     pub(crate) kind: InternalKind,
     pub(crate) partitions: NonZeroU32,
-    /// `None` for the cluster's default.
-    pub(crate) replication_factor: Option<NonZeroU32>,
+    pub(crate) replication_factor: Replicas,
     pub(crate) config: IndexMap<String, String>,
     /// The declared topics whose records reach it.
     pub(crate) sources: BTreeSet<TopicId>,
@@ -65,21 +64,19 @@ impl FailureRole {
 impl Topology {
     /// All internal topics of a service.
     pub(crate) fn internal_topics(&self, service: &Service) -> Vec<InternalTopic> {
-        let is_known = !self.inherits_default_replicas(service.reads_as_group());
         let failures = self.failure_topics(service).into_iter().map(|topic| InternalTopic {
             name: topic.name,
             kind: topic.role.kind(),
             partitions: topic.partitions,
-            replication_factor: is_known.then_some(topic.replication_factor),
+            replication_factor: topic.replication_factor,
             config: topic.config,
             sources: service.reads_as_group().map(|source| source.value).collect(),
         });
-        let is_known = !self.inherits_default_replicas(service.reads().chain(service.writes()));
         let flows = self.flow_topics(service).into_iter().map(|topic| InternalTopic {
             name: topic.name,
             kind: if topic.role.is_changelog() { InternalKind::Changelog } else { InternalKind::Repartition },
             partitions: topic.partitions,
-            replication_factor: is_known.then_some(topic.replication_factor),
+            replication_factor: topic.replication_factor,
             config: topic.config,
             sources: service.processor().map(|flow| flow.sources(topic.role.stage())).unwrap_or_default(),
         });
@@ -87,9 +84,12 @@ impl Topology {
     }
 
     /// The `retention.ms` that the manifest sets for a kind of internal topic of a service, in the selected environment.
-    pub(crate) fn internal_retention(&self, service: &Service, kind: InternalKind) -> Option<&Spanned<String>> {
-        let own = self.service_extensions(service).rev().find_map(|layer| layer.internal_retention.get(&kind));
-        let of_environment = || self.selected_extension()?.internal_retention.get(&kind);
-        own.or_else(of_environment).or(self.layers.internal_retention.get(&kind))
+    pub(crate) fn internal_retention<'t>(
+        &'t self,
+        service: &'t Service,
+        kind: InternalKind,
+    ) -> Option<&'t Spanned<String>> {
+        let of_environment = || self.selected_overrides()?.internal_retention.get(&kind);
+        service.internal_retention.get(&kind).or_else(of_environment).or(self.layers.internal_retention.get(&kind))
     }
 }

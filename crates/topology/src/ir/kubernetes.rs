@@ -6,7 +6,7 @@ use super::MemorySize;
 use crate::source::Spanned;
 
 /// The values under `kubernetes` of a service or an environment. A field is `None` if it is not declared.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct KubernetesSettings {
     /// The size of each pod's volume.
@@ -34,7 +34,7 @@ pub struct KubernetesSettings {
 }
 
 /// A node taint that pods tolerate.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Toleration {
     /// The key of the taint.
@@ -57,7 +57,7 @@ pub enum TaintEffect {
 }
 
 /// Spreads the pods of a service across the values of a node label.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct SpreadConstraint {
     /// The node label.

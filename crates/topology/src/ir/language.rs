@@ -1,7 +1,7 @@
 //! The languages for which packages are generated, and the services that have code in them.
 //!
 //! A service with `command` or `external` has generated code if it declares a `language`, but it has no stub and is not
-//! built. The methods of [`Service`] describe only services with a stub; those of [`Topology`] cover both.
+//! built.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -53,7 +53,10 @@ impl Service {
     pub fn language(&self) -> Option<Language> {
         match self.implementation {
             Implementation::Package(language) => Some(language),
-            Implementation::Generated | Implementation::Command(_) | Implementation::External => None,
+            Implementation::Generated
+            | Implementation::Command(_)
+            | Implementation::External
+            | Implementation::Guest { .. } => None,
         }
     }
 
@@ -65,6 +68,41 @@ impl Service {
     /// Whether it is built from a generated Rust crate.
     pub fn is_rust(&self) -> bool {
         matches!(self.implementation, Implementation::Generated)
+    }
+
+    /// Whether it runs generated code, with or without a stub, and so has retries and dead letters.
+    pub fn has_generated_code(&self) -> bool {
+        self.generated_code().is_some()
+    }
+
+    /// Whether it has a generated Rust library, with or without a stub.
+    pub fn has_rust_library(&self) -> bool {
+        self.generated_code() == Some(Library::Crate)
+    }
+
+    /// The language of the package that has a module for it, with or without a stub.
+    pub fn package_language(&self) -> Option<Language> {
+        match self.generated_code()? {
+            Library::Package(language) => Some(language),
+            Library::Crate => None,
+        }
+    }
+
+    /// Whether it is launched with an HTTP port that has the runtime's metrics. A `command` declares that by using the
+    /// runtime's readiness path.
+    pub fn serves_metrics(&self) -> bool {
+        match self.command() {
+            Some(command) => self.has_generated_code() && command.ready.as_deref() == Some("/ready"),
+            None => self.is_generated(),
+        }
+    }
+
+    fn generated_code(&self) -> Option<Library> {
+        match self.implementation {
+            Implementation::Generated => Some(Library::Crate),
+            Implementation::Package(language) => Some(Library::Package(language)),
+            Implementation::Command(_) | Implementation::External | Implementation::Guest { .. } => self.library,
+        }
     }
 }
 
@@ -82,7 +120,7 @@ impl Topology {
     /// The languages other than Rust that have a package, because a service or `package` names them. They are the same
     /// in all environments.
     pub fn package_languages(&self) -> BTreeSet<Language> {
-        let used = self.as_declared().services.iter().filter_map(|service| self.package_language(service));
+        let used = self.as_declared().services.iter().filter_map(Service::package_language);
         used.chain(Language::ALL.into_iter().filter(|language| self.package().entry(*language).is_some())).collect()
     }
 
@@ -96,48 +134,11 @@ impl Topology {
 
     /// The services that have a generated Rust library, with or without a stub.
     pub fn rust_libraries(&self) -> impl Iterator<Item = &Service> + Clone {
-        self.services.iter().filter(move |service| self.has_rust_library(service))
+        self.services.iter().filter(|service| service.has_rust_library())
     }
 
     /// The services that have a module in a language's package, with or without a stub.
     pub fn package_services(&self, language: Language) -> impl Iterator<Item = &Service> + Clone {
-        self.services.iter().filter(move |service| self.package_language(service) == Some(language))
-    }
-
-    /// Whether a service runs generated code, and so has retries and dead letters.
-    pub fn has_generated_code(&self, service: &Service) -> bool {
-        self.library(service).is_some()
-    }
-
-    /// Whether a service has a generated Rust library.
-    pub fn has_rust_library(&self, service: &Service) -> bool {
-        self.library(service) == Some(Library::Crate)
-    }
-
-    /// The language of the package that has a module for a service.
-    pub fn package_language(&self, service: &Service) -> Option<Language> {
-        match self.library(service)? {
-            Library::Package(language) => Some(language),
-            Library::Crate => None,
-        }
-    }
-
-    /// Whether a service is launched with an HTTP port that has the runtime's metrics. A `command` declares that by
-    /// using the runtime's readiness path.
-    pub fn serves_metrics(&self, service: &Service) -> bool {
-        match service.command() {
-            Some(command) => self.has_generated_code(service) && command.ready.as_deref() == Some("/ready"),
-            None => service.is_generated(),
-        }
-    }
-
-    fn library(&self, service: &Service) -> Option<Library> {
-        match service.implementation {
-            Implementation::Generated => Some(Library::Crate),
-            Implementation::Package(language) => Some(Library::Package(language)),
-            Implementation::Command(_) | Implementation::External => {
-                self.extensions.services.get(&service.name)?.library
-            }
-        }
+        self.services.iter().filter(move |service| service.package_language() == Some(language))
     }
 }

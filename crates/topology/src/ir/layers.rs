@@ -5,7 +5,7 @@
 //! in all environments, except that service ids shift in an environment that lacks a service; see [`Namespace`].
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use indexmap::IndexMap;
 use serde::Serialize;
 
 use super::{
-    Access, ConnectorId, ConnectorSettings, Environment, InternalRetention, Namespace, SchemaId, Service, ServiceId,
-    Settings, Topic, TopicId, Topology, Traffic, Workload,
+    Access, ConnectorId, ConnectorSettings, Environment, EnvironmentAccess, InternalRetention, Namespace, Replicas,
+    SchemaId, SchemaOverrides, Service, ServiceId, Settings, Topic, TopicId, Topology, Traffic, Workload,
 };
 use crate::name::PrincipalName;
-use crate::source::{Location, Spanned};
+use crate::source::Spanned;
 
 /// Where a value is written. A later variant takes precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -40,8 +40,10 @@ pub enum Layer {
 pub struct TopicSettings {
     /// The number of partitions.
     pub partitions: Option<Spanned<NonZeroU32>>,
-    /// The replication factor, or [`TopicSettings::CLUSTER_DEFAULT`].
-    pub replication_factor: Option<Spanned<NonZeroU32>>,
+    /// The replication factor.
+    pub replication_factor: Option<Spanned<Replicas>>,
+    /// The version of the key subject.
+    pub key_version: Option<Spanned<NonZeroU32>>,
     /// The topic configuration, including `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,
     /// Deletion protection.
@@ -61,6 +63,8 @@ pub struct ServiceSettings {
     pub image: Option<Spanned<String>>,
     /// The ports and compute resources.
     pub workload: Workload,
+    /// The retention of its internal topics.
+    pub(crate) internal_retention: InternalRetention,
 }
 
 /// The values that an environment overrides. Each override has the location of its whole entry.
@@ -76,6 +80,13 @@ pub struct Overrides {
     pub connectors: BTreeMap<ConnectorId, Spanned<ConnectorSettings>>,
     /// Its prefix, and the topics and services that it lacks.
     pub namespace: Namespace,
+    /// The defaults for internal topics.
+    pub(crate) internal_retention: InternalRetention,
+    /// Whether connectors depend on it: their ACLs on its `connect`, or a source with `tables` on its name.
+    pub(crate) has_connect: bool,
+    /// Its access; `None` if all environments have the same.
+    pub(crate) access: Option<EnvironmentAccess>,
+    pub(crate) schemas: SchemaOverrides,
 }
 
 /// The values as written outside of environments.
@@ -93,20 +104,33 @@ pub(crate) struct Layers {
     pub(crate) schemas: BTreeMap<SchemaId, Settings>,
     /// The access of all environments together; `None` if they have the same.
     pub(crate) access: Option<Access>,
-    /// The location of each `replication_factor: -1`, also in environments.
-    pub(crate) default_replicas: BTreeSet<Location>,
 }
 
 impl Overrides {
     /// Whether nothing is overridden.
     pub fn is_empty(&self) -> bool {
-        let has_entries = !self.topics.is_empty() || !self.services.is_empty() || !self.connectors.is_empty();
-        !self.has_topic_defaults() && !has_entries && !self.namespace.has_extension && self.namespace.is_empty()
+        let Self {
+            defaults: _,
+            internal_retention: _,
+            topics,
+            services,
+            connectors,
+            namespace,
+            has_connect,
+            access,
+            schemas,
+        } = self;
+        let has_entries = !topics.is_empty() || !services.is_empty() || !connectors.is_empty() || !schemas.is_empty();
+        !self.has_defaults() && !has_entries && !has_connect && access.is_none() && namespace.is_empty()
     }
 
-    fn has_topic_defaults(&self) -> bool {
+    /// Whether the environment has `defaults`.
+    pub(crate) fn has_defaults(&self) -> bool {
         let TopicSettings { partitions, replication_factor, config, .. } = &self.defaults;
-        partitions.is_some() || replication_factor.is_some() || !config.is_empty()
+        partitions.is_some()
+            || replication_factor.is_some()
+            || !config.is_empty()
+            || !self.internal_retention.is_empty()
     }
 }
 
@@ -203,10 +227,9 @@ impl Topology {
         plain.into_iter().chain(self.environments.iter().filter(|environment| !environment.overrides.is_empty()))
     }
 
-    /// Whether an environment has `defaults`.
-    pub(crate) fn has_defaults(&self, environment: &Environment) -> bool {
-        environment.overrides.has_topic_defaults()
-            || !self.environment_extension(environment).internal_retention.is_empty()
+    /// The overrides of the selected environment, if it has any.
+    pub(super) fn selected_overrides(&self) -> Option<&Overrides> {
+        Some(&self.environments[self.selected?].overrides)
     }
 
     /// The index of an environment, if it overrides anything.
@@ -218,7 +241,7 @@ impl Topology {
 
 impl Topic {
     pub(crate) const PARTITIONS: NonZeroU32 = NonZeroU32::MIN;
-    pub(crate) const REPLICATION_FACTOR: NonZeroU32 = NonZeroU32::new(3).expect("it is not 0");
+    pub(crate) const REPLICATION_FACTOR: Replicas = Replicas::Count(Replicas::USUAL);
 
     /// The name of the topic with the ownership records of all manifests on a cluster. No manifest manages it.
     pub const OWNERSHIP_RECORDS: &str = "__topology_claims";
@@ -233,7 +256,7 @@ impl Topic {
     pub(crate) fn configure(&mut self, layers: &[(Layer, &TopicSettings)]) {
         self.partitions = Spanned::new(Self::PARTITIONS, self.declared);
         self.replication_factor = Spanned::new(Self::REPLICATION_FACTOR, self.declared);
-        (self.protected, self.traffic) = (false, None);
+        (self.protected, self.traffic, self.key_version) = (false, None, None);
         self.config.clear();
         for (layer, settings) in layers {
             let applies = self.external.is_none() || *layer >= Layer::Declaration;
@@ -241,9 +264,9 @@ impl Topic {
                 self.partitions = partitions.clone();
             }
             if let Some(replicas) = &settings.replication_factor {
-                let known = Some(replicas.value).filter(|count| *count != TopicSettings::CLUSTER_DEFAULT);
-                self.replication_factor = Spanned::new(known.unwrap_or(Self::REPLICATION_FACTOR), replicas.location);
+                self.replication_factor = replicas.clone();
             }
+            self.key_version = settings.key_version.clone().or(self.key_version.take());
             let config = settings.config.iter().filter(|(key, _)| applies || *key == "min.insync.replicas");
             self.config.extend(config.map(|(key, value)| (key.clone(), value.clone())));
             self.protected = settings.protected.as_ref().map_or(self.protected, |protected| protected.value);
@@ -266,6 +289,8 @@ impl Service {
     /// Sets the effective values from layers, of which later ones take precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
         self.workload = layers.iter().fold(Workload::default(), |all, own| all.overridden_by(&own.workload));
+        self.internal_retention.clear();
+        self.internal_retention.extend(layers.iter().flat_map(|own| own.internal_retention.clone()));
         let layers = || layers.iter().rev();
         let instances = layers().find_map(|own| own.instances.as_ref());
         self.instances = instances.map_or(NonZeroU32::MIN, |count| count.value);

@@ -27,9 +27,6 @@ pub struct Namespace {
     pub(crate) absent_services: BTreeMap<ServiceId, Location>,
     /// The connectors that do not exist in the environment, each with the location of its `environments` key.
     pub(crate) absent_connectors: BTreeMap<ConnectorId, Location>,
-    /// Whether the environment's extension overrides anything. `Overrides::is_empty` must know, and this struct is the
-    /// only part of `Overrides` that can have a private field.
-    pub(crate) has_extension: bool,
 }
 
 impl Namespace {
@@ -259,7 +256,7 @@ fn names_of(topic: &Topic) -> impl Iterator<Item = &TopicName> {
 
 #[cfg(test)]
 mod tests {
-    use crate::access;
+    use crate::internal::access;
     use crate::testing::load_section;
 
     #[test]

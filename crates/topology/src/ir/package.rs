@@ -136,7 +136,7 @@ impl RuntimeDependency {
 impl Topology {
     /// The manifest's `package`, which is empty if the key is absent.
     pub fn package(&self) -> &Package {
-        &self.extensions.package
+        &self.package
     }
 
     /// The runtime, if it is a version or a Git revision. [`Topology::runtime`] cannot express those, and is then

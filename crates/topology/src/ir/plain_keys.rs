@@ -18,12 +18,9 @@ impl Topology {
 
     pub(crate) fn topic_with_plain_key(&self, key: Payload) -> Option<&Topic> {
         let Payload::Schema(schema) = key else { return None };
-        if self.extensions.unframed_keys.is_empty() {
-            return None;
-        }
         self.topics.iter().find(|topic| {
-            matches!(topic.key.value, Payload::Schema(own) if self[own].source == self[schema].source)
-                && self.is_unframed(topic, Side::Key)
+            topic.is_unframed(Side::Key)
+                && matches!(topic.key.value, Payload::Schema(own) if self[own].source == self[schema].source)
         })
     }
 

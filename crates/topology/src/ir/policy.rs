@@ -6,9 +6,10 @@ use std::fmt;
 use regex_lite::Regex;
 use schema::compatibility::Level;
 
-use super::{ConnectorId, Property, SchemaId, ServiceId, TopicId, ValueRule};
+use super::{ConnectorId, InternalKind, Property, SchemaId, ServiceId, TopicId, ValueRule};
 use crate::diagnostic::Severity;
-use crate::source::Spanned;
+use crate::kafka::acl::Operation;
+use crate::source::{Location, Spanned};
 
 /// A policy.
 #[derive(Clone, Debug)]
@@ -29,6 +30,14 @@ pub struct Policy {
     pub connectors: Option<PolicyRules>,
     /// The rules for schemas.
     pub schemas: Option<PolicyRules>,
+    /// The rules for ACLs.
+    pub(crate) acls: Option<PolicyRules>,
+    /// The rules for ACLs apply only to those that allow one of these operations; empty for all ACLs.
+    pub(crate) acl_operations: Vec<Operation>,
+    /// The kinds of internal topic to which the rules for topics also apply; `None` if the policy does not name them.
+    pub(crate) internal_topics: Option<Vec<InternalKind>>,
+    /// The location of `boundaries: true`, which makes it a violation for an included file to cross its boundary.
+    pub(crate) boundaries: Option<Location>,
     /// The declarations that need not follow it.
     pub exemptions: Vec<Exemption>,
 }

@@ -1,53 +1,63 @@
-//! Finds the topics that leave their replication factor to the cluster, with `replication_factor: -1`.
-//!
-//! The released fields are unsigned. Such a topic has the usual 3 there, which suits estimates, and is recognised by the
-//! location of that value.
+//! Replication factors, which a manifest can leave to the cluster with `replication_factor: -1`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
-use super::{Environment, Topic, TopicId, TopicSettings, Topology};
+use super::{Topic, TopicId, Topology};
 use crate::name::TopicName;
-use crate::source::{Location, Spanned};
+use crate::source::Spanned;
 
-impl TopicSettings {
-    /// The value of [`TopicSettings::replication_factor`] for `-1`.
-    pub const CLUSTER_DEFAULT: NonZeroU32 = NonZeroU32::MAX;
+/// A replication factor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Replicas {
+    /// This many replicas of each partition.
+    Count(NonZeroU32),
+    /// The cluster's `default.replication.factor`.
+    ClusterDefault,
+}
 
-    /// The location of each `replication_factor: -1` in these defaults, topics and environments.
-    pub(crate) fn cluster_defaults(&self, topics: &[Self], environments: &[Environment]) -> BTreeSet<Location> {
-        let overrides = environments.iter().map(|environment| &environment.overrides);
-        let overrides = overrides.flat_map(|own| own.topics.values().map(|entry| &entry.value).chain([&own.defaults]));
-        let counts = topics.iter().chain([self]).chain(overrides).filter_map(|own| own.replication_factor.as_ref());
-        counts.filter(|count| count.value == Self::CLUSTER_DEFAULT).map(|count| count.location).collect()
+impl Replicas {
+    /// The built-in default, which is also the usual default of a cluster.
+    pub(crate) const USUAL: NonZeroU32 = NonZeroU32::new(3).expect("it is not 0");
+
+    /// The number of replicas, unless the cluster decides it.
+    pub fn count(self) -> Option<NonZeroU32> {
+        match self {
+            Self::Count(count) => Some(count),
+            Self::ClusterDefault => None,
+        }
+    }
+
+    /// The number of replicas, or the usual one if the cluster decides it.
+    pub fn estimate(self) -> NonZeroU32 {
+        self.count().unwrap_or(Self::USUAL)
     }
 }
 
 impl Topology {
-    /// The replication factor of a topic; `None` if it is the cluster's default.
-    pub fn known_replicas(&self, topic: &Topic) -> Option<NonZeroU32> {
-        let count = &topic.replication_factor;
-        (!self.layers.default_replicas.contains(&count.location)).then_some(count.value)
-    }
-
     /// The managed and internal topics whose replication factor is the cluster's default.
     pub fn topics_with_default_replicas(&self) -> BTreeSet<TopicName> {
-        if self.layers.default_replicas.is_empty() {
+        let has_default = |topic: &&Topic| topic.replication_factor.value == Replicas::ClusterDefault;
+        if !self.topics.iter().any(|topic| has_default(&topic)) {
             return BTreeSet::new();
         }
-        let declared = self.managed_topics().filter(|topic| self.known_replicas(topic).is_none());
+        let declared = self.managed_topics().filter(has_default);
         let internal = self.services.iter().flat_map(|service| self.internal_topics(service));
-        let internal = internal.filter(|topic| topic.replication_factor.is_none());
+        let internal = internal.filter(|topic| topic.replication_factor == Replicas::ClusterDefault);
         declared.map(|topic| topic.name.clone()).chain(internal.map(|topic| topic.name)).collect()
     }
 
-    /// Whether an internal topic inherits the cluster's default from these topics. It inherits the highest factor, and
-    /// the default is taken to be higher than 2, and no higher than 3.
-    pub(super) fn inherits_default_replicas<'t>(&self, topics: impl Iterator<Item = &'t Spanned<TopicId>>) -> bool {
-        let topics = topics.map(|topic| &self[topic.value]);
+    /// The replication factor that an internal topic inherits from these topics, which is the highest one. The cluster's
+    /// default is taken to be higher than 2, and no higher than 3.
+    pub(super) fn inherited_replicas<'t>(&self, topics: impl Iterator<Item = &'t Spanned<TopicId>>) -> Replicas {
+        let topics: Vec<&Topic> = topics.map(|topic| &self[topic.value]).collect();
         // The built-in default of an external topic says nothing about the cluster.
-        let topics = topics.filter(|it| it.external.is_none() || it.replication_factor.location != it.declared);
-        let counts: Vec<Option<NonZeroU32>> = topics.map(|topic| self.known_replicas(topic)).collect();
-        counts.contains(&None) && counts.iter().flatten().all(|count| *count < Topic::REPLICATION_FACTOR)
+        let known = topics.iter().filter(|it| it.external.is_none() || it.replication_factor.location != it.declared);
+        let counts: Vec<Option<NonZeroU32>> = known.map(|topic| topic.replication_factor.value.count()).collect();
+        if counts.contains(&None) && counts.iter().flatten().all(|count| *count < Replicas::USUAL) {
+            return Replicas::ClusterDefault;
+        }
+        let highest = topics.iter().map(|topic| topic.replication_factor.value.estimate()).max();
+        Replicas::Count(highest.unwrap_or(NonZeroU32::MIN))
     }
 }

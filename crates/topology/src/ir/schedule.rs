@@ -5,6 +5,7 @@
 //! * If one record both updates a table and looks it up, the table is updated first.
 //! * If one change reaches several inputs of a join or merge, that stage sees the change before any of its inputs does.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::{ChangelogMode, Join, Operation, Processor, Stage, StageId};
@@ -12,7 +13,7 @@ use super::{ChangelogMode, Join, Operation, Processor, Stage, StageId};
 /// Orders the stages of a flow that receive the same record.
 #[derive(Clone, Debug)]
 pub struct Schedule<'p> {
-    processor: &'p Processor,
+    processor: Cow<'p, Processor>,
     /// The position of each stage in the canonical order. Every stage comes after its inputs.
     ranks: Vec<usize>,
     /// The joins that look up a table.
@@ -31,7 +32,7 @@ impl Processor {
                 && modes[id.0].retractable().is_none()
         };
         Schedule {
-            processor: self,
+            processor: Cow::Borrowed(self),
             ranks: self.ranks(),
             lookups: ids().filter(is_lookup).collect(),
             subscriptions: ids().map(|id| self.subscriptions(id, &modes)).collect(),
@@ -77,6 +78,12 @@ impl Processor {
 }
 
 impl Schedule<'_> {
+    #[cfg(not(without_facade))]
+    pub(crate) fn into_owned(self) -> Schedule<'static> {
+        let Self { processor, ranks, lookups, subscriptions } = self;
+        Schedule { processor: Cow::Owned(processor.into_owned()), ranks, lookups, subscriptions }
+    }
+
     /// The position of a stage in the canonical order.
     pub fn rank(&self, stage: StageId) -> usize {
         self.ranks[stage.0]

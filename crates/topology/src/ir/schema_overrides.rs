@@ -1,13 +1,12 @@
 //! The registry settings and the subjects that differ by environment.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::{Environment, SchemaId, Settings, Topology};
 use crate::source::{Location, Spanned};
 
 /// How the schemas of one environment differ from their declarations.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct SchemaOverrides {
     /// The effective settings of each overridden schema, with the location of the whole override.
     pub(crate) settings: BTreeMap<SchemaId, Spanned<Settings>>,
@@ -36,26 +35,27 @@ impl Settings {
     }
 }
 
-impl Topology {
-    /// Whether an environment lacks the `subject` of a schema.
-    pub fn lacks_subjects(&self, environment: &Environment) -> bool {
-        !self.environment_extension(environment).schemas.absent.is_empty()
+impl Environment {
+    /// Whether it lacks the `subject` of a schema.
+    pub fn lacks_subjects(&self) -> bool {
+        !self.overrides.schemas.absent.is_empty()
     }
+}
 
+impl Topology {
     /// Whether the schemas of any environment differ from their declarations.
     pub(crate) fn has_schema_overrides(&self) -> bool {
-        self.extensions.environments.values().any(|environment| !environment.schemas.is_empty())
+        self.environments.iter().any(|environment| !environment.overrides.schemas.is_empty())
     }
 
     /// The location of a schema's `environments`, if that excludes its `subject` from the selected environment.
     pub(crate) fn subject_excluded_by(&self, schema: SchemaId) -> Option<Location> {
-        self.selected_extension()?.schemas.absent.get(&schema).copied()
+        self.selected_overrides()?.schemas.absent.get(&schema).copied()
     }
 
     /// Sets the registry settings to those of the environment with this index.
     pub(crate) fn configure_schemas(&mut self, environment: Option<usize>) {
-        let extensions = Arc::clone(&self.extensions);
-        let own = environment.and_then(|index| extensions.environments.get(&self.environments[index].name));
+        let own = environment.map(|index| &self.environments[index].overrides);
         for (id, declared) in &self.layers.schemas {
             let overridden = own.and_then(|own| own.schemas.settings.get(id));
             self.schemas[id.0].settings.clone_from(overridden.map_or(declared, |entry| &entry.value));

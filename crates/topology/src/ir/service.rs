@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{Language, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
+use super::{
+    InternalRetention, Language, Library, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload,
+};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::secret::is_secret_argument;
 use crate::source::{Location, Spanned};
@@ -35,6 +37,10 @@ pub struct Service {
     pub settings: Vec<Setting>,
     /// How it is implemented.
     pub implementation: Implementation,
+    /// The generated code that its `language`, or that of its host, asks for. A service with a stub needs no `language`.
+    pub(crate) library: Option<Library>,
+    /// The retention of its internal topics, without `defaults`.
+    pub(crate) internal_retention: InternalRetention,
     /// The container image of a service with a command, if declared.
     pub image: Option<Spanned<String>>,
     /// Its ports and compute resources.
@@ -54,10 +60,15 @@ pub enum Implementation {
     Command(Command),
     /// It runs elsewhere, and is neither launched nor exported.
     External,
+    /// It runs in the process of another service (`runs_in`).
+    Guest {
+        /// That service.
+        host: Spanned<ServiceName>,
+    },
 }
 
 /// The program of a service with `command`.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub struct Command {
     /// The program and its arguments; not empty. The location is that of the program.
     pub words: Spanned<Vec<String>>,
@@ -146,7 +157,7 @@ pub enum Medium {
 }
 
 /// The `functions` file of a processor.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Functions {
     /// Its path, relative to the manifest, with `/` as the separator.
     pub path: String,
@@ -178,12 +189,14 @@ pub struct Consumer {
     pub deadline: Option<Duration>,
     /// The maximum number of records of a partition per handler call. Default: one.
     pub batch: Option<NonZeroU32>,
+    /// How long a batch that is not full waits for more records. Default: no wait.
+    pub batch_wait: Option<Duration>,
     /// The number of records that an instance handles concurrently, in order per key. Default: one per partition.
     pub concurrency: Option<NonZeroU32>,
 }
 
 /// The consumer settings of a service.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Reading {
     /// Its consumer group. Default: `<topology>-<name>`, with the previous name if the service was renamed.
     pub group: GroupId,
@@ -258,13 +271,21 @@ impl Service {
     pub fn command(&self) -> Option<&Command> {
         match &self.implementation {
             Implementation::Command(command) => Some(command),
-            Implementation::Generated | Implementation::Package(_) | Implementation::External => None,
+            Implementation::Generated
+            | Implementation::Package(_)
+            | Implementation::External
+            | Implementation::Guest { .. } => None,
         }
     }
 
     /// Whether it runs elsewhere.
     pub fn is_external(&self) -> bool {
         matches!(self.implementation, Implementation::External)
+    }
+
+    /// Whether it has a process of its own, which is launched and exported.
+    pub fn has_process(&self) -> bool {
+        !matches!(self.implementation, Implementation::External | Implementation::Guest { .. })
     }
 
     /// Whether it is an event-sourced aggregate.

@@ -9,7 +9,7 @@ use crate::setting_kind::SettingKind;
 use crate::source::Location;
 
 /// A configuration value that a service reads at startup.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub struct Setting {
     /// Its name, which is also the name of a Rust field.
     pub name: SettingName,

@@ -11,8 +11,8 @@ use indexmap::IndexMap;
 
 use super::failure::DEFAULT_MAX_MESSAGE_BYTES;
 use super::{
-    Gives, InternalKind, Medium, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage,
-    StageId, Topic, TopicId, Topology,
+    Gives, InternalKind, Medium, Operation, Payload, Processor, Reading, Replicas, SchemaId, Service, ServiceKind,
+    Side, Stage, StageId, Topic, TopicId, Topology,
 };
 use crate::name::TopicName;
 
@@ -52,7 +52,7 @@ pub struct FlowTopic {
     /// no declared topic, so that the state of each key can stay in its partition.
     pub keeps_partitions: bool,
     /// The highest replication factor of the processor's topics.
-    pub replication_factor: NonZeroU32,
+    pub replication_factor: Replicas,
     /// Kafka's topic configuration.
     pub config: IndexMap<String, String>,
 }
@@ -314,8 +314,7 @@ impl Topology {
     pub fn flow_topics(&self, service: &Service) -> Vec<FlowTopic> {
         let ServiceKind::Processor(processor) = &service.kind else { return Vec::new() };
         let declared: Vec<&Topic> = service.reads().chain(service.writes()).map(|topic| &self[topic.value]).collect();
-        let replication_factor = declared.iter().map(|topic| topic.replication_factor.value).max();
-        let replication_factor = replication_factor.unwrap_or(NonZeroU32::MIN);
+        let replication_factor = self.inherited_replicas(service.reads().chain(service.writes()));
         let (parts, gives) = (processor.parts(), processor.gives());
         let right = |join| processor.inputs(processor.stage(join)).nth(1);
         let rows = |stage: &Stage| if self.frames_rows(processor) { stage.value } else { Payload::Bytes };

@@ -108,7 +108,7 @@ impl Topology {
 
     /// Whether any schema has the key `subject`.
     pub fn declares_subjects(&self) -> bool {
-        self.extensions.schemas.values().any(|schema| schema.subject.is_some())
+        self.schemas.iter().any(|schema| schema.subject.is_some())
     }
 
     /// The registry context, such as `:.eu:`, in which a topic has this schema; empty for the default context.
@@ -122,7 +122,7 @@ impl Topology {
 
     /// The `owner` of a schema.
     pub fn schema_owner(&self, schema: SchemaId) -> Option<&Spanned<String>> {
-        self.schema_extension(&self[schema]).owner.as_ref()
+        self[schema].owner.as_ref()
     }
 
     /// The references of a file that is registered as the subject `referrer`, whose name has the prefix `prefix`.
@@ -136,7 +136,7 @@ impl Topology {
     }
 
     pub(crate) fn declared_subject(&self, schema: SchemaId) -> Option<&DeclaredSubject> {
-        self.schema_extension(&self[schema]).subject.as_ref()
+        self[schema].subject.as_ref()
     }
 
     /// Each schema whose `subject` would also get another schema, with the location that asks for that one.

@@ -20,7 +20,7 @@ pub const FAILED: &str = "test::failed";
 pub const NEEDS_ONE_PARTITION: &str = "test::needs-one-partition";
 
 /// One test of a processor.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Test {
     /// The name of the test.
     pub name: Spanned<String>,
@@ -49,7 +49,7 @@ pub enum TestPartitions {
 }
 
 /// A step of a test.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Step {
     /// A record arrives.
     Record(GivenRecord),
@@ -60,7 +60,7 @@ pub enum Step {
 }
 
 /// An input record of a test.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct GivenRecord {
     /// Its topic, which the processor reads.
     pub topic: Spanned<TopicId>,
@@ -79,7 +79,7 @@ pub struct GivenRecord {
 }
 
 /// The expected contents of a topic at the end of a test.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Expected {
     /// Exactly these records, in order for each key.
     Records(Vec<ExpectedRecord>),
@@ -88,7 +88,7 @@ pub enum Expected {
 }
 
 /// An expected output record. Omitted parts are not compared.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct ExpectedRecord {
     /// Its source location.
     pub location: Location,
@@ -103,7 +103,7 @@ pub struct ExpectedRecord {
 }
 
 /// A record that is expected to be dead-lettered, or a command that is expected to be rejected.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct DeadLetter {
     /// The topic that it was read from.
     pub topic: Spanned<TopicId>,
@@ -114,7 +114,7 @@ pub struct DeadLetter {
 }
 
 /// A YAML value.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Datum {
     /// Its source location; for a list or a mapping, that of its key.
     pub location: Location,
@@ -123,7 +123,7 @@ pub struct Datum {
 }
 
 /// The content of a [`Datum`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum DatumKind {
     /// Null.
     Null,

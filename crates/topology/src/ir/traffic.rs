@@ -4,7 +4,7 @@ use crate::pricing::Provider;
 use crate::source::{Location, Spanned};
 
 /// The expected traffic of a topic.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Traffic {
     /// Where `traffic` is written.
     pub declared: Location,
@@ -28,7 +28,7 @@ impl Traffic {
 }
 
 /// The cost budget of a system.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Budget {
     /// The provider whose prices apply.
     pub provider: Spanned<Provider>,

@@ -11,7 +11,7 @@ use crate::name::UserName;
 use crate::source::Spanned;
 
 /// A user that the manifest declares.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct User {
     /// The user name.
     pub name: Spanned<UserName>,

@@ -8,7 +8,7 @@ use super::KubernetesSettings;
 use crate::source::Spanned;
 
 /// The ports and compute resources of a service.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Workload {
     /// The ports by name. Their numbers are distinct.
     pub ports: IndexMap<String, Spanned<Port>>,
@@ -21,7 +21,7 @@ pub struct Workload {
 }
 
 /// A TCP port on which a service listens.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Port {
     /// The port number, from 1024.
     pub number: u16,
@@ -30,7 +30,7 @@ pub struct Port {
 }
 
 /// The declared amounts of one resource. The request does not exceed the limit.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Allocation<T> {
     /// The amount that is reserved.
     pub request: Option<Spanned<T>>,

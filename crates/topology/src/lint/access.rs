@@ -4,9 +4,9 @@ mod acls;
 
 use std::collections::BTreeMap;
 
-use crate::access::{Need, Pattern, Resource, needs};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Granted, Topology};
+use crate::internal::access::{Need, Pattern, Resource, needs};
+use crate::internal::ir::{Granted, Topology};
 use crate::name::PrincipalName;
 use crate::rule::Rule;
 use crate::source::Location;

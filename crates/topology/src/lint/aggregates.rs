@@ -8,9 +8,9 @@ use schema::compatibility::Level;
 
 use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Operation, Payload, Processor, Schema, Service, Stage, Topic, TopicId, Topology, Upcast};
+use crate::internal::ir::{Operation, Payload, Processor, Schema, Service, Stage, Topic, TopicId, Topology, Upcast};
+use crate::internal::rust::aggregate;
 use crate::rule::Rule;
-use crate::rust::aggregate;
 use skeleton::skeleton;
 
 /// An example manifest with an aggregate, given the key type, extra settings of the event topic, and extra topics of

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
-use crate::ir::{
+use crate::internal::ir::{
     Action, Declaration, DelegatedScope, Delegation, Environment, Namespace, Service, ServiceId, Topic, TopicId,
     Topology,
 };
@@ -193,11 +193,10 @@ impl Checker<'_> {
         for (id, entry) in &environment.overrides.connectors {
             self.check(effect("overrides", entry.location), &Target::of(topology, Declaration::Connector(*id)));
         }
-        let extension = topology.environment_extension(environment);
-        for (id, entry) in &extension.schemas.settings {
+        for (id, entry) in &environment.overrides.schemas.settings {
             self.check(effect("overrides", entry.location), &Target::of(topology, Declaration::Schema(*id)));
         }
-        for (declared, entry) in extension.access.iter().flat_map(|access| &access.overrides) {
+        for (declared, entry) in environment.overrides.access.iter().flat_map(|access| &access.overrides) {
             let target = Target { declared: Some(*declared), ..Target::unowned(entry.target.clone()) };
             self.check(Effect { action: Action::Grant, ..effect("overrides", entry.location) }, &target);
         }
@@ -217,7 +216,7 @@ impl Checker<'_> {
             return;
         } else if teams.contains(file) {
             format!("defines environment `{name}` for")
-        } else if topology.has_defaults(environment) || environment.kubernetes.entries().next().is_some() {
+        } else if environment.overrides.has_defaults() || environment.kubernetes.entries().next().is_some() {
             format!("sets the defaults of environment `{name}` for")
         } else if environment.overrides.namespace.prefix.is_some() {
             format!("sets the prefix of environment `{name}` for")
@@ -272,7 +271,7 @@ impl Checker<'_> {
             let verb = format!("applies policy `{}` to", policy.name);
             let selected = super::policy::selected(topology, policy).into_iter().map(|(declaration, _)| declaration);
             // ACL rules can affect any topic or service.
-            let has_acl_rules = topology.policy_extension(policy).acls.is_some();
+            let has_acl_rules = policy.acls.is_some();
             for declaration in selected.chain(topics_and_services(topology).filter(|_| has_acl_rules)) {
                 let effect = Effect::new(Action::SetPolicies, &verb, policy.name.location);
                 self.check(effect, &Target::of(topology, declaration));

@@ -2,7 +2,7 @@
 
 use crate::cost::{Estimate, Load, Prices, estimate};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Budget, Topology};
+use crate::internal::ir::{Budget, Topology};
 use crate::rule::Rule;
 
 const OVER_BUDGET: Rule = Rule {
@@ -49,7 +49,7 @@ pub(super) const RULES: &[Rule] = &[OVER_BUDGET, BUDGET_NOT_ASSURED];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let Some(budget) = &topology.budget else { return };
-    let load = Load::of(topology);
+    let load = topology.cost_load();
     let Some(estimate) = estimate(budget.provider.value, &load, &Prices::published(), None) else { return };
     let total = estimate.total();
     if load.is_idle() || total.most.is_some_and(|most| most <= budget.dollars) {

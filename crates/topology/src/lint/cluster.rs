@@ -1,7 +1,7 @@
 //! Checks environments: Kafka versions, quorums, registries and unprotected secrets.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     AuthVariableKind, Authentication, Cluster, ConnectProvider, Coordination, Environment, EnvironmentSetting,
     KafkaCluster, Payload, Registry, SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource,
     Topic, Topology,

@@ -1,7 +1,7 @@
 //! Checks that the inputs of a cogroup can be aggregated together.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Aggregate, Gives, Operation, Processor, Stage, Topology};
+use crate::internal::ir::{Aggregate, Gives, Operation, Processor, Stage, Topology};
 use crate::rule::Rule;
 
 const COGROUP: Rule = Rule {

@@ -8,7 +8,7 @@ use schema::suggest::nearest;
 
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Topic, Topology};
+use crate::internal::ir::{Cluster, Topic, Topology};
 use crate::kafka::topic_config::{self, REMOVED, VENDORS, keys, needs_kafka_3};
 use crate::rule::Rule;
 use crate::source::Location;

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use regex_lite::Regex;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     ConnectProvider, Connector, ConnectorKind, Guarantee, Plugin, Processor, Service, ServiceKind, TopicId, Topology,
 };
 use crate::name::GroupId;

@@ -6,7 +6,9 @@ use schema::Format;
 use schema::compatibility::Level;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Mode, Payload, RuleMode, Schema, SchemaId, Side, SubjectNameStrategy, Topic, Topology};
+use crate::internal::ir::{
+    Cluster, Mode, Payload, RuleMode, Schema, SchemaId, Side, SubjectNameStrategy, Topic, Topology,
+};
 use crate::rule::Rule;
 use crate::source::Location;
 
@@ -226,8 +228,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         settings(schema, findings);
         rules(schema, findings);
     }
-    for (id, entry) in topology.environments.iter().flat_map(|it| &topology.environment_extension(it).schemas.settings)
-    {
+    for (id, entry) in topology.environments.iter().flat_map(|it| &it.overrides.schemas.settings) {
         let schema = Schema { settings: entry.value.clone(), ..topology[*id].clone() };
         let mut found = Vec::new();
         settings(&schema, &mut found);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Processor, ServiceId, TopicId, Topology};
+use crate::internal::ir::{Processor, ServiceId, TopicId, Topology};
 use crate::rule::Rule;
 use crate::source::Location;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::Document;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::Topology;
+use crate::internal::ir::Topology;
 use crate::rule::Rule;
 use crate::source::{FileId, Location};
 

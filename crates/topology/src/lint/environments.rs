@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use indexmap::{IndexMap, IndexSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Environment, Topic, TopicId, Topology};
+use crate::internal::ir::{Cluster, Environment, Topic, TopicId, Topology};
 use crate::name::EnvironmentName;
 use crate::rule::Rule;
 use crate::source::Location;
@@ -157,7 +157,7 @@ pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Dia
 /// that it writes, and its internal topics inherit that of its inputs. Reading alone works with any limit.
 fn compiled_limits(topology: &Topology) -> BTreeSet<TopicId> {
     let mut topics = BTreeSet::new();
-    for service in topology.services.iter().filter(|service| topology.has_generated_code(service)) {
+    for service in topology.services.iter().filter(|service| service.has_generated_code()) {
         let copies_inputs = !Topology::internal_topic_names(service).is_empty();
         topics.extend(service.writes().chain(service.reads().filter(|_| copies_inputs)).map(|topic| topic.value));
     }
@@ -166,7 +166,7 @@ fn compiled_limits(topology: &Topology) -> BTreeSet<TopicId> {
 
 /// Checks that nothing in the current environment needs a subject whose `environments` exclude it.
 pub(super) fn missing_subjects(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    if !topology.current_environments().any(|(_, environment)| topology.lacks_subjects(environment)) {
+    if !topology.current_environments().any(|(_, environment)| environment.lacks_subjects()) {
         return;
     }
     findings.extend(topology.subject_versions().into_iter().filter_map(|found| {

@@ -30,12 +30,12 @@ use schema::avro::NamedKind;
 
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, SchemaId,
     Stage, Topology,
 };
+use crate::internal::rust::{RustType, checked_types, record};
 use crate::rule::Rule;
-use crate::rust::{RustType, checked_types, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;
 use infer::{Infer, Inferred, converts, fits, may_wrap};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Topic, TopicId, Topology};
+use crate::internal::ir::{Topic, TopicId, Topology};
 use crate::rule::Rule;
 
 const UNKNOWN_PARTITIONS: Rule = Rule {

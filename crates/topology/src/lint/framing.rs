@@ -3,7 +3,7 @@
 use schema::Format;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Payload, Service, ServiceKind, Side, Topic, Topology};
+use crate::internal::ir::{Payload, Service, ServiceKind, Side, Topic, Topology};
 use crate::rule::Rule;
 use crate::source::Location;
 
@@ -41,7 +41,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let Some(what) = needs_schema_ids(service) else { continue };
         for used in service.reads().chain(service.writes()) {
             let topic = &topology[used.value];
-            let unframed = |side| Some((side, topology.unframed(topic, side)?));
+            let unframed = |side| Some((side, topic.unframed(side)?));
             let Some(framing) = SIDES.into_iter().find_map(unframed) else { continue };
             let message = format!("{} `{}` cannot use topic `{}`", service.noun(), service.name, topic.name);
             findings.push(
@@ -53,7 +53,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 fn declaration(topology: &Topology, topic: &Topic, side: Side) -> Option<Diagnostic> {
-    let framing = (side, topology.unframed(topic, side)?);
+    let framing = (side, topic.unframed(side)?);
     let name = &topic.name;
     let setting = side.framing_key();
     let noun = side.as_str();
@@ -76,12 +76,12 @@ fn declaration(topology: &Topology, topic: &Topic, side: Side) -> Option<Diagnos
 
 /// Reports a topic that adds a schema id to keys which are plain JSON in another topic.
 fn mixed_keys(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
-    if topology.is_unframed(topic, Side::Key) {
+    if topic.is_unframed(Side::Key) {
         return None;
     }
     let keys = topology.schemas_of(topic.key.value).into_iter().map(Payload::Schema);
     let plain = keys.filter(|key| is_json(topology, *key)).find_map(|key| topology.topic_with_plain_key(key))?;
-    let framing = (Side::Key, topology.unframed(plain, Side::Key)?);
+    let framing = (Side::Key, plain.unframed(Side::Key)?);
     let message = format!("topics `{}` and `{}` have one key schema, but different framings", topic.name, plain.name);
     Some(
         finding(message, (topic.key.location, "these keys start with a schema id"), framing)

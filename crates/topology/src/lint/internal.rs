@@ -1,9 +1,7 @@
 //! Checks the retention that `internal_topics` sets.
 
-use std::collections::BTreeMap;
-
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{InternalKind, InternalTopic, Service, Topic, Topology, format_duration};
+use crate::internal::ir::{InternalKind, InternalTopic, Service, Topic, Topology, format_duration};
 use crate::rule::Rule;
 
 const RETRY_RETENTION: Rule = Rule {
@@ -89,8 +87,7 @@ const WEEK_MS: u128 = 7 * 86_400_000;
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for service in &topology.services {
         findings.extend(retry(topology, service));
-        let own: BTreeMap<_, _> =
-            topology.service_extensions(service).flat_map(|layer| &layer.internal_retention).collect();
+        let own = &service.internal_retention;
         if own.is_empty() && topology.internal_retention(service, InternalKind::Repartition).is_none() {
             continue;
         }

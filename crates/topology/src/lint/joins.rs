@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     ChangelogMode, Gives, Input, Join, JoinKind, Operation, Part, Payload, Processor, Stage, StageId, Topic, Topology,
 };
 use crate::rule::Rule;

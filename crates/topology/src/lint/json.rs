@@ -1,9 +1,8 @@
 //! Finds the parts of JSON Schemas that have no Rust type, and wrong logical types.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{SchemaKind, Topology};
+use crate::internal::ir::{SchemaKind, Topology};
 use crate::rule::Rule;
-use crate::rust::json::JsonTypes;
 
 const ANY_JSON: Rule = Rule {
     code: "schema::any-json",
@@ -50,7 +49,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     if !topology.schemas.iter().any(|schema| matches!(schema.kind, SchemaKind::Json { .. })) {
         return;
     }
-    let types = JsonTypes::new(topology);
+    let types = topology.json_types();
     for misuse in &types.misuses {
         let finding = LOGICAL_TYPE.finding(misuse.message.clone()).label(misuse.location, "declared here");
         findings.push(finding.note(LOGICAL_TYPE.why).help(misuse.help.clone()));

@@ -6,9 +6,9 @@ use syn::{Expr, ExprTuple, Member};
 use crate::case::snake_case;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::expression::Expression;
-use crate::ir::{ExpressionRole, Payload, Stage, Topology};
+use crate::internal::ir::{ExpressionRole, Payload, Stage, Topology};
+use crate::internal::rust::record;
 use crate::rule::Rule;
-use crate::rust::record;
 
 const KEY_ORDER: Rule = Rule {
     code: "flow::key-order",

@@ -6,11 +6,11 @@ use schema::Document;
 use schema::protobuf::{Cardinality, FieldDescriptor, Kind};
 
 use crate::diagnostic::Diagnostic;
-use crate::ir::{SchemaId, SchemaKind, Side, Topology};
+use crate::internal::ir::{SchemaId, SchemaKind, Side, Topology};
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for service in &topology.services {
-        let Some(language) = topology.package_language(service) else { continue };
+        let Some(language) = service.package_language() else { continue };
         for written in service.writes() {
             let topic = &topology[written.value];
             let schemas = topology.schemas_of(topic.payload(Side::Key).value);

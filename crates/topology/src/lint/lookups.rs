@@ -1,7 +1,7 @@
 //! Finds stream-table joins whose records may not find the row that was valid at their event time.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{EventTime, Operation, Processor, Stage, StageId, Topology};
+use crate::internal::ir::{EventTime, Operation, Processor, Stage, StageId, Topology};
 use crate::rule::Rule;
 
 /// An example manifest that joins orders with prices.

@@ -4,9 +4,11 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::environments::share_cluster;
-use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Connector, Environment, Namespace, Service, Side, SubjectNameStrategy, Topic, TopicId, Topology};
+use crate::internal::access::{self, Operation, Pattern, Resource, Right};
+use crate::internal::ir::{
+    Connector, Environment, Namespace, Service, Side, SubjectNameStrategy, Topic, TopicId, Topology,
+};
 use crate::name::TopicName;
 use crate::rule::Rule;
 use crate::source::{Location, Spanned};
@@ -204,7 +206,7 @@ impl Deployed<'_> {
                 topic.strategy(*side) == SubjectNameStrategy::Record && !topology.named(topic, *side).is_empty()
             })?;
             let writes = |service: &&Service| {
-                !topology.has_generated_code(service) && service.writes().any(|written| written.value == id)
+                !service.has_generated_code() && service.writes().any(|written| written.value == id)
             };
             let source = topology.existing_connectors().find(|it| it.writes().any(|written| written.value == id));
             let writer = topology.services.iter().find(writes).map(|service| service.declared);

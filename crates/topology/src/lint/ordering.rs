@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, EventTime, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology,
     Watermark, WindowShape, format_duration,
 };

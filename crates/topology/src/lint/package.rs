@@ -4,7 +4,7 @@
 //! --against` resolves too, was written for an earlier `topology`.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Language, RuntimeDependency, Topology, Version};
+use crate::internal::ir::{Language, RuntimeDependency, Topology, Version};
 use crate::rule::Rule;
 
 const GENERATOR: &str = env!("CARGO_PKG_VERSION");

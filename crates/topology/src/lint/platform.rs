@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use super::subject;
-use crate::access::{DeclaredAcl, declared};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Environment, Topic, Topology, User};
+use crate::internal::access::{DeclaredAcl, declared};
+use crate::internal::ir::{Cluster, Environment, Topic, Topology, User};
 use crate::platform::{Limitation, Platform, RESTRICTIONS, Restriction};
 use crate::rule::Rule;
 use crate::source::{Location, Spanned};
@@ -286,8 +286,8 @@ fn replicas(
     let mut places: BTreeMap<Location, (u32, Vec<&Topic>)> = BTreeMap::new();
     for topic in topology.managed_topics() {
         let Spanned { value, location } = &topic.replication_factor;
-        if topology.known_replicas(topic).is_some() && !is_accepted(value.get()) {
-            places.entry(*location).or_insert((value.get(), Vec::new())).1.push(topic);
+        if let Some(count) = value.count().filter(|count| !is_accepted(count.get())) {
+            places.entry(*location).or_insert((count.get(), Vec::new())).1.push(topic);
         }
     }
     let finding = |(location, (number, topics)): (Location, (u32, Vec<&Topic>))| {
@@ -301,13 +301,13 @@ fn replicas(
 
 fn login(
     environment: &Environment,
-    is_known: impl Fn(crate::ir::SaslMechanism) -> bool,
+    is_known: impl Fn(crate::internal::ir::SaslMechanism) -> bool,
     platform: Platform,
     why: &str,
 ) -> Vec<Diagnostic> {
     let Cluster::External(cluster) = &environment.cluster else { return Vec::new() };
     let token = environment.authentication.cluster.token.as_ref();
-    let is_iam = token.is_some_and(|token| matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }));
+    let is_iam = token.is_some_and(|token| matches!(token.value, crate::internal::ir::TokenSource::AwsMskIam { .. }));
     let is_msk = matches!(platform, Platform::Msk | Platform::MskServerless);
     let (location, why) = match (&cluster.security.sasl, token) {
         (Some(sasl), _) if !is_known(sasl.mechanism) => (sasl.username.location(), why),
@@ -336,7 +336,7 @@ fn unsupported_acls(topology: &Topology, platform: Platform, instead: &str) -> V
 fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
     let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
     let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);
-    (matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }) && !is_serverless).then(|| {
+    (matches!(token.value, crate::internal::ir::TokenSource::AwsMskIam { .. }) && !is_serverless).then(|| {
         ACCESS
             .finding(format!(
                 "`access` has no effect on the services of environment `{}`, which use IAM",

@@ -13,7 +13,7 @@ mod shared;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Capture, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology,
 };
 use crate::rule::{POLICY_VIOLATION, Rule};

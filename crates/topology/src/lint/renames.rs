@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Service, Topology};
+use crate::internal::ir::{Service, Topology};
 use crate::name::ServiceName;
 use crate::rule::Rule;
 use crate::source::Spanned;

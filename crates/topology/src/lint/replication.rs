@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::topics::groups;
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Cluster, Environment, Topic, Topology};
+use crate::internal::ir::{Cluster, Environment, Topic, Topology};
 use crate::rule::Rule;
 use crate::source::{Location, Spanned};
 
@@ -84,10 +84,13 @@ pub(super) const RULES: &[Rule] = &[TOO_MANY_REPLICAS, MIN_ISR_ABOVE_REPLICAS, M
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let internal = internal_topics(topology);
-    let all: Vec<&Topic> =
-        topology.managed_topics().chain(&internal).filter(|topic| topology.known_replicas(topic).is_some()).collect();
+    let all: Vec<&Topic> = topology
+        .managed_topics()
+        .chain(&internal)
+        .filter(|topic| topic.replication_factor.value.count().is_some())
+        .collect();
     for (location, topics) in groups(places(&all)) {
-        let replicas = topics[0].replication_factor.value.get();
+        let replicas = topics[0].replication_factor.value.estimate().get();
         findings.extend(too_many(topology, location, replicas, &topics));
         if replicas == 1 {
             findings.extend(single(topology, location, &topics));
@@ -105,7 +108,8 @@ fn internal_topics(topology: &Topology) -> Vec<Topic> {
         let topics = || service.reads().chain(service.writes()).map(|topic| &topology[topic.value]);
         let Some(external) = topics().find(|topic| topic.external.is_some()) else { continue };
         let derived = topology.internal_topics(service).into_iter();
-        let derived = derived.filter(|topic| topic.replication_factor == Some(external.replication_factor.value));
+        let derived = derived
+            .filter(|topic| topic.replication_factor.count() == Some(external.replication_factor.value.estimate()));
         found.extend(derived.map(|topic| Topic { name: topic.name, ..external.clone() }));
     }
     found
@@ -169,7 +173,7 @@ fn too_many(topology: &Topology, location: Location, replicas: u32, topics: &[&T
 /// The label for the location that sets a topic's replication factor. For the default, that location is the topic's
 /// name.
 fn origin(topic: &Topic) -> String {
-    let replicas = topic.replication_factor.value.get();
+    let replicas = topic.replication_factor.value.estimate().get();
     let noun = if replicas == 1 { "replica" } else { "replicas" };
     let reason = if is_default(topic) { "by default" } else { "set here" };
     format!("{replicas} {noun} {reason}")
@@ -206,7 +210,7 @@ fn min_isr_finding(topics: &[&Topic]) -> Option<Diagnostic> {
     let first = topics.first()?;
     let Spanned { value, location } = first.config.get("min.insync.replicas")?;
     let minimum: u32 = value.parse().ok()?;
-    let replicas = first.replication_factor.value.get();
+    let replicas = first.replication_factor.value.estimate().get();
     let finding = if minimum > replicas {
         MIN_ISR_ABOVE_REPLICAS
             .finding(format!(

@@ -1,7 +1,7 @@
 //! Checks stages that read tables, which must be able to retract the previous value of a row.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Aggregate, Emit, Function, Gives, Operation, Outcome, Processor, Stage, Topology};
+use crate::internal::ir::{Aggregate, Emit, Function, Gives, Operation, Outcome, Processor, Stage, Topology};
 use crate::rule::Rule;
 
 /// An example manifest that aggregates a table of stores by country.

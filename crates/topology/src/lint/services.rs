@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{MAX_NAME_LENGTH, renames};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
+use crate::internal::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
 use crate::name::GroupId;
 use crate::rule::Rule;
 

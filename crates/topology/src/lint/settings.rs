@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{EnvironmentSetting, Service, Topology};
+use crate::internal::ir::{EnvironmentSetting, Service, Topology};
 use crate::rule::Rule;
 
 const UNKNOWN_SETTING: Rule = Rule {

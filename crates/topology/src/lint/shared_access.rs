@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::environments::share_cluster;
 use super::namespaces::OVERLAP;
-use crate::access::{self, Acl, DeclaredAcl, Operation, Resource, Right};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Cluster, Environment, Topology};
+use crate::internal::access::{self, Acl, DeclaredAcl, Operation, Resource, Right};
+use crate::internal::ir::{Cluster, Environment, Topology};
 use crate::source::Location;
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
@@ -82,7 +82,7 @@ fn shared_topics(topology: &Topology, own: &Environment, other: &Environment, fi
 fn clients(topology: &Topology, own: &Environment, other: &Environment, findings: &mut Vec<Diagnostic>) {
     let Some((ours, theirs)) = topology.access_in(own).zip(topology.access_in(other)) else { return };
     let mut report = |what: String, declared: Location| {
-        let mut sections = [own, other].into_iter().filter_map(|it| topology.environment_extension(it).access.as_ref());
+        let mut sections = [own, other].into_iter().filter_map(|it| it.overrides.access.as_ref());
         let overridden = sections.find_map(|access| access.overrides.get(&declared));
         findings.push(
             OVERLAP

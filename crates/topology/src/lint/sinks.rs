@@ -6,7 +6,7 @@ use syn::{Expr, Lit, LitStr, Stmt};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::expression::Expression;
-use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
+use crate::internal::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
 use crate::rule::Rule;
 
 /// An example manifest that routes amounts by size, given the end of its sink stage, extra keys of the topic `large`,

@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::expression::Expression;
-use crate::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic, Topology, Traffic};
+use crate::internal::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic, Topology, Traffic};
 use crate::rule::Rule;
 
 /// The throughput in bytes per second from which a repartition is reported.
@@ -204,10 +204,10 @@ fn weak_durability(topology: &Topology, service: &Service, processor: &Processor
     let mut written = service
         .writes()
         .map(|topic| &topology[topic.value])
-        .filter(|topic| topic.external.is_none() && topic.replication_factor.value.get() > 1);
+        .filter(|topic| topic.external.is_none() && topic.replication_factor.value.estimate().get() > 1);
     let (topic, place, label) = written.find_map(|topic| match topic.config.get("min.insync.replicas") {
         Some(least) if least.value == "1" => Some((topic, least.location, "one replica can acknowledge a write")),
-        None if topic.replication_factor.value.get() == 2 => Some((
+        None if topic.replication_factor.value.estimate().get() == 2 => Some((
             topic,
             topic.replication_factor.location,
             "while one replica is down, the other acknowledges writes alone",

@@ -1,7 +1,7 @@
 //! Checks that the output of every stage is used, and matches the type of its destination.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Operation, Payload, Processor, Service, Stage, Topic, TopicId, Topology};
+use crate::internal::ir::{Operation, Payload, Processor, Service, Stage, Topic, TopicId, Topology};
 use crate::rule::Rule;
 use crate::source::Spanned;
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::MAX_NAME_LENGTH;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Aggregate, Medium, Operation, Payload, Processor, Reading, Service, Stage, Topology, WindowShape};
+use crate::internal::ir::{
+    Aggregate, Medium, Operation, Payload, Processor, Reading, Service, Stage, Topology, WindowShape,
+};
 use crate::name::TopicName;
 use crate::rule::Rule;
 

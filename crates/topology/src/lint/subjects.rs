@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::contracts::CLAIMED_TWICE;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{DeclaredSubject, Topology};
+use crate::internal::ir::{DeclaredSubject, Topology};
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     if topology.declares_subjects() {
@@ -50,7 +50,7 @@ fn shared_files(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let subjects: BTreeMap<_, _> = subjects.map(|(schema, it)| (schema, (&it.name.value, it.version))).collect();
     let mut known = BTreeMap::new();
     for schema in &topology.schemas {
-        for (name, target) in &topology.schema_extension(schema).references {
+        for (name, target) in &schema.references {
             let first = *known.entry((schema.source, name)).or_insert(target);
             if subjects.get(&first.value) != subjects.get(&target.value) {
                 findings.push(

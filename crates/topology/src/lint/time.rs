@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, Join, Lateness, Operation, Processor, Service, Stage, StageId, Then, Topology, Window, WindowShape,
 };
 use crate::rule::Rule;

@@ -1,6 +1,6 @@
 //! Finds the producers and consumers of each topic.
 
-use crate::ir::{ServiceId, TopicId, Topology};
+use crate::internal::ir::{ServiceId, TopicId, Topology};
 use crate::source::Location;
 
 /// The writers and readers of each topic, each with the location of its reference to the topic.

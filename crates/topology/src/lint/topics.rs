@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Payload, Topic, Topology};
+use crate::internal::ir::{Payload, Topic, Topology};
 use crate::rule::Rule;
 use crate::source::Location;
 

@@ -6,7 +6,7 @@
 //! unless the manifest allows that code.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Aggregate, ChangelogMode, Deletion, Function, Join, Operation, Outcome, Processor, Retractions, RowKey, Stage,
     StageId, Topology, Updates,
 };

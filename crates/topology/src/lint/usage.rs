@@ -6,7 +6,7 @@ use schema::avro::{NamedKind, Type, TypeId};
 
 use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Connector, Operation, SchemaId, TopicId, Topology};
+use crate::internal::ir::{Connector, Operation, SchemaId, TopicId, Topology};
 use crate::rule::Rule;
 use crate::source::FileId;
 

@@ -1,6 +1,6 @@
 //! Tests of loading the example, intact and corrupted.
 
-use crate::ir::{Mapping, Operation, Payload};
+use crate::internal::ir::{Mapping, Operation, Payload};
 use crate::testing::{SHOP, load_manifest, render};
 
 #[test]
@@ -11,7 +11,7 @@ fn the_example_loads_without_errors() {
     let topology = loaded.topology.expect("the example is a topology");
     assert_eq!(topology.environments.len(), 3);
     let orders = &topology.topics[0];
-    assert_eq!((orders.partitions.value.get(), orders.replication_factor.value.get()), (12, 3));
+    assert_eq!((orders.partitions.value.get(), orders.replication_factor.value.estimate().get()), (12, 3));
     let config: Vec<_> = orders.config.iter().map(|(key, value)| format!("{key}={value}")).collect();
     assert_eq!(config, ["min.insync.replicas=2", "retention.ms=604800000"]);
     assert_eq!(orders.key.value, Payload::String);

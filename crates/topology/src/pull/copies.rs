@@ -6,7 +6,7 @@ use schema::{Document, Source, Strictness};
 
 use super::declarations::Declarations;
 use crate::import::internal::{Catalog, VersionKey};
-use crate::load::ProjectFiles;
+use crate::internal::load::ProjectFiles;
 
 /// The project before the pull, and the registry.
 #[derive(Clone, Copy)]

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 
-use crate::editor::Project;
-use crate::editor::index::entry;
 use crate::grammar::word::Word as _;
-use crate::ir::{Schema, Side, Topic, Topology, subject_context};
+use crate::internal::editor::Project;
+use crate::internal::editor::index::entry;
+use crate::internal::ir::{Schema, Side, Topic, Topology, subject_context};
 use crate::resolve::{format_of, joined};
 use crate::source::FileId;
 use crate::syntax::{Kind, Value, boolean};
@@ -96,7 +96,7 @@ impl<'p> Declarations<'p> {
                     name: key.text().to_owned(),
                     manifest: project.path(key.location().file).to_owned(),
                     resolved: (*topic).clone(),
-                    has_unframed_keys: topology.is_unframed(topic, Side::Key),
+                    has_unframed_keys: topic.is_unframed(Side::Key),
                     key_version: version.and_then(|version| version.text().parse().ok()),
                     keys,
                     values,

@@ -1,12 +1,11 @@
 //! Adds and changes the entries of `schemas` during a pull.
 
 use super::declarations::{PullError, SchemaEntry};
-use super::edit;
 use super::placement::{Placement, PulledFile};
 use super::targets::Target;
 use crate::import::internal::VersionKey;
 use crate::import::schemas::{free_name, is_own_path, is_union_of_one};
-use crate::ir::subject_context;
+use crate::internal::ir::subject_context;
 use crate::yaml::{Style, Yaml};
 
 /// The directory of new files. The project's own schemas do not look for their imports there.
@@ -132,7 +131,7 @@ impl<'a> Placement<'a> {
         let original = project.file(manifest).map_or("", |file| project.text(file));
         let text = self.pulled.files.get(manifest).map_or(original, |file| file.text.as_str());
         let shown = value.flow(Style::Manifest);
-        let text = edit::set(text, keys, value).ok_or_else(|| {
+        let text = crate::edit::set(text, keys, value).ok_or_else(|| {
             PullError::new(
                 format!("`{}` in `{manifest}` cannot be set to `{shown}`, because it may be shared", keys.join(".")),
                 "write that declaration without a YAML anchor or alias",

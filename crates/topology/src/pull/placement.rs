@@ -11,8 +11,8 @@ use super::targets::{Selection, Target, Targets};
 use super::verification;
 use super::versions::{self, Versions};
 use crate::import::internal::{Catalog, VersionKey};
-use crate::ir::Side;
-use crate::load::ProjectFiles;
+use crate::internal::ir::Side;
+use crate::internal::load::ProjectFiles;
 use crate::yaml::Yaml;
 
 /// What happens to a file that equals no registered version.

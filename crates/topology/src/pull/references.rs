@@ -3,7 +3,7 @@
 use super::declarations::PullError;
 use super::placement::Placement;
 use crate::import::internal::VersionKey;
-use crate::ir::subject_context;
+use crate::internal::ir::subject_context;
 
 /// One reference of a placed file.
 struct Link<'l, 'a> {

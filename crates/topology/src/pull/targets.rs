@@ -4,7 +4,7 @@ use heck::ToKebabCase as _;
 
 use super::declarations::{Declarations, ExternalTopic, PullError};
 use crate::grammar::word::PAYLOAD_WORDS;
-use crate::ir::{Side, SubjectNameStrategy, subject_context};
+use crate::internal::ir::{Side, SubjectNameStrategy, subject_context};
 
 /// The schemas that a project copies: those of topics, and then the external subjects.
 #[derive(Debug)]

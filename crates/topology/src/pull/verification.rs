@@ -9,8 +9,8 @@ use super::copies::Copies;
 use super::declarations::PullError;
 use super::placement::Pulled;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::editor::Project;
-use crate::ir::{Topic, Topology};
+use crate::internal::editor::Project;
+use crate::internal::ir::{Topic, Topology};
 
 /// Fails if the pull breaks a schema or the YAML, or moves the keys of a topic that the project manages.
 pub(super) fn verify(copies: Copies<'_>, pulled: &Pulled) -> Result<(), PullError> {
@@ -29,7 +29,7 @@ pub(super) fn verify(copies: Copies<'_>, pulled: &Pulled) -> Result<(), PullErro
     let Some(new) = &after.loaded.topology else { return Ok(()) };
     let new = new.with_untyped_topics.as_deref().unwrap_or(new);
     let earlier: BTreeMap<_, _> = old.topics.iter().map(|topic| (&topic.name, key_texts(old, topic))).collect();
-    for topic in new.topics.iter().filter(|topic| topic.external.is_none() && new.key_version(topic).is_none()) {
+    for topic in new.topics.iter().filter(|topic| topic.external.is_none() && topic.key_version().is_none()) {
         if earlier.get(&topic.name).is_some_and(|texts| !texts.is_empty() && *texts != key_texts(new, topic)) {
             return Err(PullError::new(
                 format!("the pull would change the key schema of your topic `{}`, and so move its keys", topic.name),

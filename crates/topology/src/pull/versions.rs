@@ -6,7 +6,7 @@ use super::copies::Copies;
 use super::declarations::PullError;
 use super::targets::{Selection, Target, Targets};
 use crate::import::internal::{Catalog, VersionKey};
-use crate::ir::Side;
+use crate::internal::ir::Side;
 
 pub(super) struct Versions<'a> {
     pub(super) chosen: Vec<(&'a Target<'a>, VersionKey<'a>)>,

@@ -14,7 +14,7 @@ use super::fields::{Field, Fields, Shortened};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::GRANT;
-use crate::ir::{Grant, Granted, TopicId};
+use crate::internal::ir::{Grant, Granted, TopicId};
 use crate::name::{GroupId, TopicName};
 use crate::source::Spanned;
 use crate::syntax::Kind;

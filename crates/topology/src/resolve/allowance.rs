@@ -7,14 +7,27 @@ use super::fields::{Field, Fields, Shortened, Subject, both_names};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::Allowance;
-use crate::rule::{Rule, can_be_allowed};
+use crate::internal::ir::Allowance;
+use crate::rule::{POLICY_VIOLATION, Rule, can_be_allowed, schema_codes};
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
 /// The sections whose entries may have `allow`.
 const SECTIONS: [&str; 8] =
     ["environments", "schemas", "topics", "producers", "consumers", "processors", "aggregates", "connectors"];
+
+/// How a table of codes reports a code that it cannot have.
+pub(super) struct CodeErrors {
+    /// The code of the error for an unknown code.
+    pub(super) unknown: &'static str,
+    /// The code of the error for the code of an error.
+    pub(super) fixed: &'static str,
+    /// The end of that error's message.
+    pub(super) refusal: &'static str,
+}
+
+const ERRORS: CodeErrors =
+    CodeErrors { unknown: "allow::unknown-code", fixed: "allow::error", refusal: "which cannot be allowed" };
 
 /// Every allowance of the manifest.
 pub(super) fn resolve(root: &Fields<'_>, whole: Location, rules: &[&Rule], findings: &mut Findings) -> Vec<Allowance> {
@@ -65,17 +78,8 @@ fn read(
         return;
     };
     for (key, value) in entries.iter() {
-        let code = Spanned::new(alias::current_code(key.text()).to_owned(), key.location());
-        if code.value != key.text()
-            && let Some((current, _)) = child(field.value, &code.value)
-        {
-            findings.push(both_names(key, current));
-            continue;
-        }
-        if let Some(finding) = code_error(&code, rules, findings) {
-            findings.push(finding);
-            continue;
-        }
+        let Some(code) = configurable_code(field.value, key, rules, &ERRORS, findings) else { continue };
+        let code = Spanned::new(code.to_owned(), key.location());
         let reason = match value.kind() {
             Kind::Scalar(scalar) if !scalar.text.trim().is_empty() => scalar.text.trim().to_owned(),
             _ => {
@@ -87,23 +91,47 @@ fn read(
     }
 }
 
-/// The error for a code that cannot be allowed, if any.
-fn code_error(code: &Spanned<String>, rules: &[&Rule], findings: &mut Findings) -> Option<Diagnostic> {
-    let Some(rule) = rules.iter().find(|rule| rule.code == code.value) else {
-        let message = format!("`{}` is not a known lint code", Shortened(&code.value));
-        let finding = Diagnostic::error("allow::unknown-code", message).label(code.location, "no such code");
-        let nearest = findings.nearest(&code.value, rules.iter().map(|rule| rule.code));
-        return Some(match nearest {
-            Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(code.location, nearest),
+/// The current name of the code in a key of `mapping`. It is an error if the manifest has no say in its findings.
+pub(super) fn configurable_code(
+    mapping: Value<'_>,
+    key: Value<'_>,
+    rules: &[&Rule],
+    errors: &CodeErrors,
+    findings: &mut Findings,
+) -> Option<&'static str> {
+    let code = alias::current_code(key.text());
+    if code != key.text()
+        && let Some((current, _)) = child(mapping, code)
+    {
+        findings.push(both_names(key, current));
+        return None;
+    }
+    let known = || rules.iter().map(|rule| (rule.code, rule.severity)).chain(schema_codes());
+    let mut matching = known().filter(|(known, _)| *known == code).peekable();
+    if matching.peek().is_none() {
+        let message = format!("`{}` is not a known lint code", Shortened(code));
+        let finding = Diagnostic::error(errors.unknown, message).label(key.location(), "no such code");
+        let nearest = findings.nearest(code, known().map(|(code, _)| code));
+        findings.push(match nearest {
+            Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(key.location(), nearest),
             None => finding.help("write the code that `topology lint` prints above the finding"),
         });
-    };
-    (!can_be_allowed(rule.code, rule.severity)).then(|| {
-        Diagnostic::error("allow::error", format!("`{code}` is an error, which cannot be allowed"))
-            .label(code.location, "this code")
-            .note("A topology with an error cannot run.")
-            .help(format!("fix the error; `topology explain {code}` shows how"))
-    })
+        return None;
+    }
+    // Several schema formats can have a rule of the same name.
+    let configurable = matching.find(|(code, severity)| can_be_allowed(code, *severity));
+    if configurable.is_none() {
+        let finding = Diagnostic::error(errors.fixed, format!("`{code}` is an error, {}", errors.refusal))
+            .label(key.location(), "this code");
+        findings.push(if code == POLICY_VIOLATION {
+            finding.help("remove the entry, and change the `severity` of the policy or add an exemption to it")
+        } else {
+            finding
+                .note("A topology with an error cannot run.")
+                .help(format!("remove the entry, and fix the error; `topology explain {code}` shows how"))
+        });
+    }
+    configurable.map(|(code, _)| code)
 }
 
 fn no_reason(code: &Spanned<String>) -> Diagnostic {

@@ -3,7 +3,7 @@
 use super::fields::{Field, Fields};
 use crate::findings::Findings;
 use crate::grammar::COST;
-use crate::ir::Budget;
+use crate::internal::ir::Budget;
 
 /// In US dollars per month.
 const MAX_DOLLARS: f64 = 1e9;

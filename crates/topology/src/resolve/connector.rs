@@ -16,7 +16,7 @@ use super::topic::owner;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR;
-use crate::ir::{
+use crate::internal::ir::{
     ConfigEntry, ConfigPart, ConfigText, Connect, Connector, ConnectorId, ConnectorKind, ConnectorSettings, Layer,
     MavenArtifact, Plugin, ServiceId, TopicId,
 };
@@ -65,7 +65,7 @@ impl<'t> Connectors<'t> {
     pub(super) fn distinguish(&self, environments: &mut Environments<'_, '_>) {
         if environments.list.len() > 1 && self.list.iter().any(|connector| connector.capture.is_some()) {
             for index in 0..environments.list.len() {
-                environments.extension_mut(index).has_connect = true;
+                environments.overrides_mut(index).has_connect = true;
             }
         }
     }

@@ -34,8 +34,7 @@ use super::section::Section;
 use super::tables::{self, TableSources};
 use crate::files::ProjectFiles;
 use crate::findings::Findings;
-use crate::ir::{Schema, SchemaExtension, SchemaFile, SchemaId};
-use crate::name::SchemaName;
+use crate::internal::ir::{Schema, SchemaFile, SchemaId};
 use crate::rule::Rule;
 use crate::source::{FileId, Location, Sources};
 
@@ -57,7 +56,6 @@ pub(super) struct Contracts<'t> {
     pub(super) files: BTreeMap<FileId, SchemaFile>,
     pub(super) avro: schema::avro::Schemas,
     pub(super) avro_files: Vec<FileId>,
-    pub(super) extensions: BTreeMap<SchemaName, SchemaExtension>,
     pub(super) declared: Declared<'t, SchemaId>,
 }
 
@@ -108,10 +106,6 @@ pub(super) fn resolve<'t>(
     let texts = references::link(&drafts, &positions, &mut files, findings);
     let avro = avro::parse(&drafts, &texts, findings);
     avro.check_listed(&drafts, &texts, findings);
-    let extensions = drafts.iter().map(|draft| (draft.name.clone(), draft.extension.clone()));
-    let extensions =
-        extensions.filter(|(_, it)| it.subject.is_some() || it.owner.is_some() || !it.references.is_empty());
-    let extensions = extensions.collect();
     let mut schemas = Vec::with_capacity(drafts.len());
     for draft in drafts {
         let key = draft.key.clone();
@@ -119,5 +113,5 @@ pub(super) fn resolve<'t>(
         declared.declare_at(key.value, key.location, Some(SchemaId(schemas.len())));
         schemas.push(schema);
     }
-    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, extensions, declared }
+    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, declared }
 }

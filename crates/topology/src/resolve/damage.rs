@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::include::Included;
 use crate::findings::Findings;
-use crate::ir::{Damage, Schema, Topology};
+use crate::internal::ir::{Damage, Schema, Topology};
 use crate::source::{FileId, Location, Sources};
 use crate::syntax::{Kind, Tree, Value, walk};
 

@@ -10,7 +10,7 @@ use super::policy::non_empty;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::delegation::DELEGATION;
-use crate::ir::{Action, Boundaries, DelegatedScope, Delegation};
+use crate::internal::ir::{Action, Boundaries, DelegatedScope, Delegation};
 use crate::source::{FileId, Sources};
 use crate::syntax::Kind;
 

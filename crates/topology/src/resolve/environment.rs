@@ -9,7 +9,6 @@ mod registry;
 mod connect;
 mod credentials;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
@@ -22,17 +21,16 @@ use super::section::{Roots, declared_twice};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::ENVIRONMENT;
-use crate::ir::{
-    Authentication, Cluster, Connect, EmbeddedCluster, Environment, EnvironmentExtension, KubernetesSettings, Registry,
+use crate::internal::ir::{
+    Authentication, Cluster, Connect, EmbeddedCluster, Environment, KubernetesSettings, Registry,
 };
-use crate::name::EnvironmentName;
 use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
 const DEFINING: [&str; 6] = ["profile", "registry", "connect", "defaults", "prefix", "kubernetes"];
 
-/// Reads the environments of all files. Returns them with their extensions and indexes by name. If none is declared,
+/// Reads the environments of all files. Returns them with their indexes by name. If none is declared,
 /// adds the default environment `local`, with `place` as its location.
 pub(super) fn resolve<'t>(
     roots: &Roots<'t>,
@@ -40,7 +38,7 @@ pub(super) fn resolve<'t>(
     place: Location,
     sources: &Sources,
     findings: &mut Findings,
-) -> (Vec<Environment>, BTreeMap<EnvironmentName, EnvironmentExtension>, Declared<'t, usize>) {
+) -> (Vec<Environment>, Declared<'t, usize>) {
     let mut entries: IndexMap<&str, Vec<(Field<'t>, Fields<'t>)>> = IndexMap::new();
     let mut defined: Vec<&str> = Vec::new();
     let mut declared = Declared::new("environment", "environments");
@@ -56,26 +54,22 @@ pub(super) fn resolve<'t>(
     // adds overrides must not change the default.
     entries.sort_by_cached_key(|name, _| defined.iter().position(|known| known == name));
     let mut environments = Vec::new();
-    let mut extensions = BTreeMap::new();
     for (name, parts) in &entries {
         let all: Vec<Fields<'t>> = parts.iter().map(|(_, fields)| *fields).collect();
         let only_adds = |fields: &Fields<'t>| {
             fields.place.file != place.file && DEFINING.iter().all(|key| fields.get(key).is_none())
         };
         if defined.is_empty() && *name == "local" && all.iter().all(only_adds) {
-            let (overrides, extension, settings) = overrides::resolve(&all, None, targets, findings);
+            let (overrides, settings) = overrides::resolve(&all, None, targets, findings);
             declared.declare_at("local", place, Some(0));
-            let local = default(place);
-            extensions.insert(local.name.clone(), extension);
-            environments.push(Environment { settings, overrides: Arc::new(overrides), ..local });
+            environments.push(Environment { settings, overrides: Arc::new(overrides), ..default(place) });
             continue;
         }
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
-        let (mut overrides, extension, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
+        let (mut overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
         overrides.namespace.prefix = fields.get("prefix").and_then(|field| field.name("prefix", findings));
         if let Some(environment) = environment(entry, fields, sources, findings) {
             declared.declare(entry.key, Some(environments.len()));
-            extensions.insert(environment.name.clone(), extension);
             environments.push(Environment { settings, overrides: Arc::new(overrides), ..environment });
         }
     }
@@ -83,7 +77,7 @@ pub(super) fn resolve<'t>(
         declared.declare_at("local", place, Some(0));
         environments.push(default(place));
     }
-    (environments, extensions, declared)
+    (environments, declared)
 }
 
 /// Finds the entry that defines an environment, which is the one with `cluster`, and checks that the others only add

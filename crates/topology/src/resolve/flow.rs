@@ -39,7 +39,7 @@ use super::service::reading;
 use super::time;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Choice, Processor, ServiceKind, Stage, Topic, TopicId};
+use crate::internal::ir::{Choice, Processor, ServiceKind, Stage, Topic, TopicId};
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;

@@ -5,7 +5,7 @@ use super::language;
 use super::service::Services;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Environment, Library, Service, ServiceId, Setting, Topology};
+use crate::internal::ir::{Environment, Implementation, Library, Service, ServiceId, Setting, Topology};
 use crate::name::ServiceName;
 use crate::source::Spanned;
 
@@ -22,8 +22,8 @@ pub(super) fn resolve<'t>(services: &mut Services<'t>, guests: &[(ServiceId, Fie
         let Some(found) = services.declared.find(&field, findings) else { continue };
         let guest = &services.list[id.index()];
         let host = &services.list[found.value.index()];
-        let own = services.extensions[&guest.name].library;
-        let library = services.extensions[&host.name].library.or(host.is_rust().then_some(Library::Crate));
+        let own = guest.library;
+        let library = host.library.or(host.is_rust().then_some(Library::Crate));
         let obstacle = if guests.iter().any(|(other, _)| *other == found.value) {
             Some(("has no process of its own", "name a service without `runs_in`"))
         } else if host.processor().is_some() {
@@ -48,13 +48,8 @@ pub(super) fn resolve<'t>(services: &mut Services<'t>, guests: &[(ServiceId, Fie
         }
         let named = Spanned::new(host.name.clone(), found.location);
         refuse_process_keys(fields, &named, findings);
-        if let Some(extension) = services.extensions.get_mut(&guest.name) {
-            extension.library = library;
-            extension.host = Some(named);
-        }
-        if let Some(extension) = services.extensions.get_mut(&host.name) {
-            extension.guests.push(guest.name.clone());
-        }
+        let guest = &mut services.list[id.index()];
+        (guest.implementation, guest.library) = (Implementation::Guest { host: named }, library);
     }
 }
 
@@ -106,7 +101,7 @@ fn absent_host(topology: &Topology, environment: &Environment, id: ServiceId, ho
     );
     Some(
         Diagnostic::error(UNSUITABLE_HOST, message)
-            .label(topology.runs_in(guest)?, "this host")
+            .label(guest.runs_in()?.location, "this host")
             .label(*list, "it exists only in these environments")
             .help(format!("give `{}` the same `environments`", guest.name)),
     )

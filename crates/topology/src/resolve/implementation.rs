@@ -3,7 +3,7 @@
 use super::fields::{Field, Fields, Shortened};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Command, Implementation, Library};
+use crate::internal::ir::{Command, Implementation, Library};
 use crate::source::{Location, Sources, Spanned};
 
 /// The keys that need generated code, because the runtime implements them.
@@ -17,6 +17,7 @@ pub(super) fn resolve(
     findings: &mut Findings,
 ) -> Option<Implementation> {
     if fields.get("runs_in").is_some() {
+        // It becomes a guest once its host is known.
         return Some(Implementation::External);
     }
     let external = fields.get("external").filter(|field| field.flag(findings).unwrap_or(false));

@@ -8,7 +8,7 @@ use crate::findings::Findings;
 use crate::grammar::internal::{INTERNAL_TOPIC, INTERNAL_TOPICS};
 use crate::grammar::topic::DEFAULTS;
 use crate::grammar::word::Word;
-use crate::ir::{InternalKind, InternalRetention, Service, Topology};
+use crate::internal::ir::{InternalKind, InternalRetention, Service, Topology};
 
 /// Reads `internal_topics` of a service, of its override or of `defaults`.
 pub(super) fn retention(owner: &Fields<'_>, findings: &mut Findings) -> InternalRetention {

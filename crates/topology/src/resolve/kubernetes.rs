@@ -6,7 +6,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::kubernetes::{AUTOSCALING, KUBERNETES, SPREAD, TOLERATION, VOLUME};
-use crate::ir::{KubernetesSettings, SpreadConstraint, Toleration};
+use crate::internal::ir::{KubernetesSettings, SpreadConstraint, Toleration};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 

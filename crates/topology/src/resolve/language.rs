@@ -3,7 +3,7 @@
 use super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Implementation, Language, Library, Topology};
+use crate::internal::ir::{Implementation, Language, Library, Topology};
 use crate::source::Location;
 
 const UNSUPPORTED: &str = "service::unsupported-in-language";

@@ -13,7 +13,7 @@ use super::{hosting, internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
-use crate::ir::{EnvironmentExtension, EnvironmentSetting, Layer, Overrides, Topic, TopicId};
+use crate::internal::ir::{EnvironmentSetting, Layer, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
 
 /// The declarations that overrides can refer to.
@@ -30,23 +30,21 @@ pub(super) fn resolve<'t>(
     defaults: Option<Field<'t>>,
     targets: &Targets<'_, 't>,
     findings: &mut Findings,
-) -> (Overrides, EnvironmentExtension, Vec<EnvironmentSetting>) {
+) -> (Overrides, Vec<EnvironmentSetting>) {
     let all = |key: &str| parts.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
-    let mut overrides = Overrides { defaults: topic::defaults(defaults, findings), ..Overrides::default() };
-    let mut extension = EnvironmentExtension {
+    let mut overrides = Overrides {
+        defaults: topic::defaults(defaults, findings),
         internal_retention: internal::defaults(defaults, findings),
-        key_versions: BTreeMap::new(),
-        services: BTreeMap::new(),
         has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
-        ..EnvironmentExtension::default()
+        ..Overrides::default()
     };
     for entry in Section::merge(&all("topics"), ("topics", TOPIC_OVERRIDE.noun), findings).entries {
         let id = targets.topic_names.find_key(&entry, findings);
         let fields = Fields::of_named(&TOPIC_OVERRIDE, entry.key, entry.value, findings);
         let Some((id, fields)) = id.zip(fields) else { continue };
         let Topic { external, traffic, .. } = &targets.topics[id.value.index()];
-        let settings = topic::own_settings(&fields, *external, traffic.as_ref(), findings);
-        extension.key_versions.extend(topic::key_version(&fields, &targets.topics[id.value.index()], findings));
+        let mut settings = topic::own_settings(&fields, *external, traffic.as_ref(), findings);
+        settings.key_version = topic::key_version(&fields, &targets.topics[id.value.index()], findings);
         let prefixed = fields.get("prefixed").and_then(|field| field.flag(findings));
         overrides.namespace.prefixed.extend(prefixed.map(|prefixed| (id.value, prefixed)));
         overrides.topics.insert(id.value, Spanned::new(settings, whole(&entry)));
@@ -61,21 +59,17 @@ pub(super) fn resolve<'t>(
         let fields = Fields::of_named(&SERVICE_OVERRIDE, entry.key, entry.value, findings);
         let Some((id, fields)) = id.zip(fields) else { continue };
         let service = &targets.services.list[id.value.index()];
-        let host = targets.services.extensions.get(&service.name).and_then(|own| own.host.as_ref());
-        if let Some(host) = host {
+        if let Some(host) = service.runs_in() {
             hosting::refuse_process_keys(&fields, host, findings);
         } else if let Some(image) = fields.get("image").filter(|_| service.command().is_none()) {
             findings.push(needs_command(&image, service.declared));
         }
         values.extend(fields.get("settings").map(|field| (entry.key_name(), field)));
         let exported = ["ports", "resources", "kubernetes"];
-        for field in
-            exported.iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external() && host.is_none())
-        {
+        for field in exported.iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external()) {
             findings.push(not_exported(&field, service.declared));
         }
         let own = service::own_settings(&fields, findings);
-        extension.services.insert(service.name.clone(), service::extension(&fields, findings));
         workload::check(&service.workload.clone().overridden_by(&own.workload), findings);
         overrides.services.insert(id.value, Spanned::new(own, whole(&entry)));
     }
@@ -93,8 +87,7 @@ pub(super) fn resolve<'t>(
         overrides.connectors.extend(id.map(|id| id.value).zip(own));
     }
     super::setting::conceal_secret_values(&values, &targets.services.list, findings);
-    overrides.namespace.has_extension = !extension.is_empty();
-    (overrides, extension, settings(&values, findings))
+    (overrides, settings(&values, findings))
 }
 
 /// The location of an entry, from its key to the end of its value. If the value is a YAML alias, the location ends at

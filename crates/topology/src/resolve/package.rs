@@ -14,7 +14,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::package::{JAVA, PACKAGE, PYTHON, RUST};
-use crate::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId, SchemaKind};
+use crate::internal::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId, SchemaKind};
 use crate::source::Spanned;
 
 /// Reads the `package` of the root manifest.

@@ -3,7 +3,6 @@
 mod value;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 
 use regex_lite::Regex;
 use schema::compatibility::Level;
@@ -17,9 +16,9 @@ use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::policy::{ACLS, BOUNDS, CONNECTORS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
 use crate::grammar::word::{Cleanup, Word};
-use crate::ir::{
-    Bounds, ConnectorId, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyExtension, PolicyRules,
-    Property, Required, SchemaId, ServiceId, TopicId,
+use crate::internal::ir::{
+    Bounds, ConnectorId, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property,
+    Required, SchemaId, ServiceId, TopicId,
 };
 use crate::kafka::acl::{Acl, Operation};
 use crate::kafka::topic_config;
@@ -42,20 +41,18 @@ const SELECTORS: [&str; 4] = ["matching", "with_cleanup", "with_operation", "int
 
 type ReadBound = fn(&Field<'_>, &mut Findings) -> Option<u64>;
 
-pub(super) fn resolve<'t>(
-    section: &Section<'t>,
-    names: &Names<'_, 't>,
-    findings: &mut Findings,
-) -> (Vec<Policy>, BTreeMap<String, PolicyExtension>) {
-    let resolved = section.entries.iter().filter_map(|entry| {
-        let (policy, extension) = policy(entry, names, findings)?;
-        let name = policy.name.value.clone();
-        Some((policy, (name, extension)))
-    });
-    resolved.unzip()
+pub(super) fn resolve<'t>(section: &Section<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Vec<Policy> {
+    section.entries.iter().filter_map(|entry| policy(entry, names, findings)).collect()
 }
 
-fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<(Policy, PolicyExtension)> {
+/// The selectors that only the rules for topics or for ACLs have.
+#[derive(Default)]
+struct Selectors {
+    internal_topics: Option<Vec<InternalKind>>,
+    acl_operations: Vec<Operation>,
+}
+
+fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<Policy> {
     let fields = Fields::of_named(&POLICY, entry.key, entry.value, findings)?;
     let reason = reason(&fields, findings);
     let severity = fields.get("severity").and_then(|field| field.word(findings));
@@ -63,7 +60,7 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         let items = non_empty(&field, "a list of environments", findings);
         items.iter().filter_map(|item| Some(names.environments.find(item, findings)?.value)).collect()
     });
-    let mut extension = PolicyExtension::default();
+    let mut selectors = Selectors::default();
     let [topics, services, connectors, schemas, acls] = [
         ("topics", &TOPICS),
         ("services", &SERVICES),
@@ -71,7 +68,7 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         ("schemas", &SCHEMAS),
         ("acls", &ACLS),
     ]
-    .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, &mut extension, findings)));
+    .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, &mut selectors, findings)));
     let boundaries = fields.get("boundaries").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
     if ["topics", "services", "connectors", "schemas", "acls", "boundaries"].iter().all(|key| fields.get(key).is_none())
     {
@@ -80,7 +77,7 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
     let exemptions = fields.get("exemptions").filter(|field| field.items("a list of exemptions", findings).is_some());
     let exemptions = exemptions.iter().flat_map(Field::one_or_many);
     let exemptions = exemptions.filter_map(|item| exemption(&item, names, findings)).collect();
-    let policy = Policy {
+    Some(Policy {
         name: Spanned::new(entry.key_name().to_owned(), entry.key.location()),
         reason: reason?,
         severity: severity.map_or(Severity::Error, |severity| severity.value),
@@ -89,9 +86,12 @@ fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings)
         services,
         connectors,
         schemas,
+        acls,
+        acl_operations: selectors.acl_operations,
+        internal_topics: selectors.internal_topics,
+        boundaries,
         exemptions,
-    };
-    Some((policy, PolicyExtension { acls, boundaries, ..extension }))
+    })
 }
 
 fn reason(fields: &Fields<'_>, findings: &mut Findings) -> Option<String> {
@@ -112,13 +112,8 @@ fn words<W: Word>(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<W>>
     non_empty(field, "a list", findings).iter().filter_map(|item| item.word(findings)).collect()
 }
 
-/// The rules for one kind of declaration. The selectors that only topics or ACLs have go into `extension`.
-fn rules(
-    field: &Field<'_>,
-    shape: &Shape,
-    extension: &mut PolicyExtension,
-    findings: &mut Findings,
-) -> Option<PolicyRules> {
+/// The rules for one kind of declaration.
+fn rules(field: &Field<'_>, shape: &Shape, selectors: &mut Selectors, findings: &mut Findings) -> Option<PolicyRules> {
     let fields = Fields::read(shape, field.subject.name, field.key, field.value, findings)?;
     if shape.names().filter(|key| !SELECTORS.contains(key)).all(|key| fields.get(key).is_none()) {
         let (key, example) =
@@ -137,9 +132,9 @@ fn rules(
                 rules.cleanup = Some(if is_compact { "compact" } else { "delete" });
             }
             "with_operation" => {
-                extension.acl_operations = words::<Operation>(&field, findings).iter().map(|word| word.value).collect();
+                selectors.acl_operations = words::<Operation>(&field, findings).iter().map(|word| word.value).collect();
             }
-            "internal" => extension.internal_topics = Some(internal_kinds(&field, findings)),
+            "internal" => selectors.internal_topics = Some(internal_kinds(&field, findings)),
             "name" => add(pattern(&field, findings).map(Constraint::Name)),
             "require" => {
                 for key in words::<Required>(&field, findings) {

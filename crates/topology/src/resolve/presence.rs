@@ -1,6 +1,5 @@
 //! Resolves the key `environments` of declarations, once the environments are known.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::damage::children;
@@ -10,8 +9,7 @@ use super::policy::non_empty;
 use super::section::Roots;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{ConnectorId, Environment, EnvironmentExtension, ServiceId, TopicId};
-use crate::name::EnvironmentName;
+use crate::internal::ir::{ConnectorId, Environment, Overrides, ServiceId, TopicId};
 
 /// The declarations that have `environments`, each with that field.
 pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
@@ -20,7 +18,6 @@ pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
 pub(super) struct Environments<'s, 't> {
     pub(super) roots: &'s Roots<'t>,
     pub(super) list: &'s mut [Environment],
-    pub(super) extensions: &'s mut BTreeMap<EnvironmentName, EnvironmentExtension>,
     pub(super) names: &'s Declared<'t, usize>,
 }
 
@@ -41,11 +38,8 @@ impl<'t> Environments<'_, 't> {
         excluded(field, (self.names, self.list.len()), findings)
     }
 
-    /// The extension of an environment, which the caller must add something to.
-    pub(super) fn extension_mut(&mut self, index: usize) -> &mut EnvironmentExtension {
-        let environment = &mut self.list[index];
-        Arc::make_mut(&mut environment.overrides).namespace.has_extension = true;
-        self.extensions.entry(environment.name.clone()).or_default()
+    pub(super) fn overrides_mut(&mut self, index: usize) -> &mut Overrides {
+        Arc::make_mut(&mut self.list[index].overrides)
     }
 }
 

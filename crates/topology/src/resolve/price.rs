@@ -6,7 +6,7 @@ use super::fields::{Field, Fields, Shortened};
 use super::unit;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::word::Grammar;
+use crate::grammar::word::PriceFileVersion;
 use crate::grammar::{Shape, Type, key};
 use crate::pricing::{ITEMS, Price, Prices};
 use crate::syntax::Tree;
@@ -33,7 +33,7 @@ const MAX_PRICE: f64 = 1e9;
 pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices> {
     let root = Fields::of_root(&FILE, tree.root()?, findings)?;
     if let Some(field) = root.require("version", "1", findings) {
-        field.word::<Grammar>(findings);
+        field.word::<PriceFileVersion>(findings);
     }
     let field = root.require("prices", "{ us-east-1: { ... } }", findings)?;
     let mut prices = BTreeMap::new();

@@ -1,6 +1,5 @@
 //! Resolves producers and consumers, and the keys that all services have.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
@@ -19,8 +18,8 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
-use crate::ir::{
-    Consumer, Guarantee, OnError, Producer, Reading, Service, ServiceExtension, ServiceId, ServiceKind,
+use crate::internal::ir::{
+    Consumer, Guarantee, InternalRetention, OnError, Producer, Reading, Service, ServiceId, ServiceKind,
     ServiceSettings, Start, Then, TopicId, Workload,
 };
 use crate::name::{ServiceName, TopologyName};
@@ -92,7 +91,6 @@ pub(super) struct Services<'t> {
     pub(super) list: Vec<Service>,
     /// The overridable values that each service declares itself.
     pub(super) settings: Vec<ServiceSettings>,
-    pub(super) extensions: BTreeMap<ServiceName, ServiceExtension>,
     pub(super) declared: Declared<'t, ServiceId>,
     pub(super) only_in: OnlyIn<'t, ServiceId>,
 }
@@ -127,17 +125,15 @@ impl<'t> Services<'t> {
             read.collect::<Vec<_>>()
         });
         let declared = Declared::new("service", "producers`, `consumers` or `processors");
-        let mut found =
-            Self { list: Vec::new(), settings: Vec::new(), extensions: BTreeMap::new(), declared, only_in: Vec::new() };
+        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared, only_in: Vec::new() };
         let mut guests = Vec::new();
         for (key, service) in [producers, aggregates, processors, consumers].into_iter().flatten() {
             found.declared.declare(key, service.is_some().then_some(ServiceId(found.list.len())));
-            if let Some((service, own, extension, fields)) = service {
+            if let Some((service, own, fields)) = service {
                 if service.is_external() && fields.get("runs_in").is_some() {
                     guests.push((ServiceId(found.list.len()), fields));
                 }
                 let only_in = fields.get("environments");
-                found.extensions.insert(service.name.clone(), extension);
                 found.only_in.extend(only_in.map(|field| (ServiceId(found.list.len()), field)));
                 found.list.push(service);
                 found.settings.push(own);
@@ -153,7 +149,7 @@ fn service<'t>(
     (shape, read): (&Shape, ReadKind<'t>),
     (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<(Service, ServiceSettings, ServiceExtension, Fields<'t>)> {
+) -> Option<(Service, ServiceSettings, Fields<'t>)> {
     let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
     let was = fields.get("was").and_then(|field| field.name("service", findings));
     let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
@@ -163,8 +159,6 @@ fn service<'t>(
         None => Some(language::of_flow(&fields, findings)),
     };
     let own = own_settings(&fields, findings);
-    let batch_wait = shape.key("batch_wait").and_then(|_| batch_wait(&fields, findings));
-    let extension = ServiceExtension { library, batch_wait, ..extension(&fields, findings) };
     workload::check(&own.workload, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
@@ -180,12 +174,14 @@ fn service<'t>(
         instances_location: entry.key.location(),
         settings,
         implementation: implementation?,
+        library,
+        internal_retention: InternalRetention::new(),
         image: None,
         workload: Workload::default(),
         kind: kind?,
     };
     service.configure(&[&own]);
-    Some((service, own, extension, fields))
+    Some((service, own, fields))
 }
 
 /// Reads the values that can differ by environment, from a service or from its override.
@@ -195,17 +191,7 @@ pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> Serv
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
         workload: workload::resolve(fields, findings),
-    }
-}
-
-/// Like [`own_settings`], for the values that [`ServiceSettings`] has no field for.
-pub(super) fn extension(fields: &Fields<'_>, findings: &mut Findings) -> ServiceExtension {
-    ServiceExtension {
         internal_retention: internal::retention(fields, findings),
-        library: None,
-        batch_wait: None,
-        host: None,
-        guests: Vec::new(),
     }
 }
 
@@ -231,9 +217,18 @@ fn consumer<'t>(
     let concurrency = fields.get("concurrency").and_then(|field| field.count(MAX_CONCURRENCY, findings));
     let concurrency = concurrency.map(|count| count.value);
     let batch = fields.get("batch").and_then(|field| field.count(MAX_BATCH, findings)).map(|count| count.value);
+    let batch_wait = batch_wait(fields, findings);
     let deadline = fields.get("deadline").and_then(|field| deadline(&field, findings));
     let reading = reading(fields, scope.topology, name, findings);
-    Some(ServiceKind::Consumer(Consumer { reading: reading?, topics: topics?, produces, deadline, concurrency, batch }))
+    Some(ServiceKind::Consumer(Consumer {
+        reading: reading?,
+        topics: topics?,
+        produces,
+        deadline,
+        concurrency,
+        batch,
+        batch_wait,
+    }))
 }
 
 /// Reads the consumer settings of a consumer or processor; `None` if its group is invalid. The default group is derived

@@ -4,7 +4,7 @@ use super::fields::{Field, Fields, name};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::service::SETTING;
-use crate::ir::{Service, Setting, SettingKind};
+use crate::internal::ir::{Service, Setting, SettingKind};
 use crate::secret::literal_text;
 use crate::syntax::Kind;
 

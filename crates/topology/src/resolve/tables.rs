@@ -10,7 +10,7 @@ use super::section::{Roots, Section};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR;
-use crate::ir::{Capture, CapturedTable, DatabaseKind, Payload, Topology};
+use crate::internal::ir::{Capture, CapturedTable, DatabaseKind, Payload, Topology};
 use crate::name::{ConnectorName, SchemaName, TopicName};
 use crate::source::{Location, Sources};
 use crate::syntax::walk;

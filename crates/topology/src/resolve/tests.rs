@@ -8,7 +8,7 @@ mod topics;
 use std::time::Duration;
 
 use super::unit::{self, UnitError};
-use crate::ir::Topology;
+use crate::internal::ir::Topology;
 use crate::testing::{chapters, codes, findings, load_manifest, load_section, render, repeat, section_findings};
 
 /// The topology of a manifest without findings.
@@ -117,7 +117,11 @@ fn durations_and_sizes_have_units() {
 
 #[test]
 fn snapshots_of_the_manifest() {
-    let texts = [("missing name and version", "topics: {}\n"), ("wrong version", "topology: shop\nversion: 2\n")];
+    let texts = [
+        ("missing name and version", "topics: {}\n"),
+        ("wrong version", "topology: shop\nversion: 0\n"),
+        ("later version", "topology: shop\nversion: 3\nnews: {}\n"),
+    ];
     let out = chapters(texts.map(|(title, text)| (title, findings(text))));
     let out = out
         + &snapshot(&[

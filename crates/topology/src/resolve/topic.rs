@@ -5,9 +5,6 @@ mod key_version;
 mod payload;
 mod traffic;
 
-use std::collections::BTreeMap;
-use std::num::NonZeroU32;
-
 use indexmap::IndexMap;
 
 use super::contract::Contracts;
@@ -21,7 +18,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
 use crate::grammar::word::{Cleanup, Word};
-use crate::ir::{Choice, KeyVersions, Layer, Payload, Side, Topic, TopicId, TopicSettings, Traffic};
+use crate::internal::ir::{Choice, Layer, Payload, Replicas, Side, Topic, TopicId, TopicSettings, Traffic};
 use crate::name::TopicName;
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
@@ -43,8 +40,6 @@ pub(super) struct Topics<'t> {
     pub(super) list: Vec<Topic>,
     /// The settings that each topic declares itself.
     pub(super) settings: Vec<TopicSettings>,
-    pub(super) key_versions: KeyVersions,
-    pub(super) unframed_keys: BTreeMap<String, Location>,
     pub(super) declared: Declared<'t, TopicId>,
     pub(super) only_in: OnlyIn<'t, TopicId>,
 }
@@ -68,8 +63,6 @@ pub(super) fn resolve<'t>(
     let mut found = Topics {
         list: Vec::with_capacity(count),
         settings: Vec::with_capacity(count),
-        key_versions: KeyVersions::new(),
-        unframed_keys: BTreeMap::new(),
         declared: section.declarations(),
         only_in: Vec::new(),
     };
@@ -94,12 +87,11 @@ pub(super) fn resolve<'t>(
         if let Some(implied) = implied {
             implied.complete((&mut topic, &mut own), &fields, contracts);
         }
-        found.key_versions.extend(key_version(&fields, &topic, findings));
-        let unframed_key = match fields.get("key_framing") {
+        own.key_version = key_version(&fields, &topic, findings);
+        topic.unframed_keys = match fields.get("key_framing") {
             Some(field) => unframed(&field, findings),
             None => implied.and_then(|implied| implied.unframed(topic.key.value, contracts)),
         };
-        found.unframed_keys.extend(unframed_key.map(|location| (topic.name.to_string(), location)));
         let only_in = fields.get("environments").or_else(|| implied?.connector.get("environments"));
         found.only_in.extend(only_in.map(|field| (id, field)));
         topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
@@ -156,6 +148,8 @@ fn topic<'t>(
         key_strategy,
         value_strategy,
         unframed: fields.get("framing").and_then(|field| unframed(&field, findings)),
+        unframed_keys: None,
+        key_version: None,
         validate: fields.get("validate").and_then(|field| validate(&field, findings)),
         protected: false,
         tombstones: false,
@@ -220,11 +214,11 @@ fn settings(fields: &Fields<'_>, findings: &mut Findings) -> TopicSettings {
     }
 }
 
-fn replicas(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
+fn replicas(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Replicas>> {
     if matches!(field.value.kind(), Kind::Scalar(scalar) if scalar.is_plain && scalar.text == "-1") {
-        return Some(Spanned::new(TopicSettings::CLUSTER_DEFAULT, field.location()));
+        return Some(Spanned::new(Replicas::ClusterDefault, field.location()));
     }
-    field.count(MAX_REPLICAS, findings)
+    field.count(MAX_REPLICAS, findings).map(|count| Spanned::new(Replicas::Count(count.value), count.location))
 }
 
 pub(super) fn owner(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {

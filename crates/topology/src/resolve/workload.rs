@@ -7,7 +7,7 @@ use super::fields::{Field, Fields, Shortened};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::workload::{AMOUNTS, PORT, RESOURCES};
-use crate::ir::{Allocation, MemorySize, Millicores, Port, Workload};
+use crate::internal::ir::{Allocation, MemorySize, Millicores, Port, Workload};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 

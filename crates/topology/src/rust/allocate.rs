@@ -7,7 +7,7 @@ use schema::avro::{NamedKind, Schemas, TypeId};
 use super::ident;
 use super::locked::{NameScope, avro_key};
 use super::shape::Union;
-use crate::ir::Topology;
+use crate::internal::ir::Topology;
 
 /// The path of a type in the events crate.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

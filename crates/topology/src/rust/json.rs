@@ -17,8 +17,8 @@ use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
 use super::locked::{NameScope, file_at};
-use crate::ir::name_lock::NameKey;
-use crate::ir::{Schema, SchemaId, Topology};
+use crate::internal::ir::name_lock::NameKey;
+use crate::internal::ir::{Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
 use logical::Misuse;
 use read::Reader;
@@ -176,9 +176,15 @@ fn definitions_of(schema: &Schema, document: &schema::json_schema::Document) -> 
     (reader.definitions, root)
 }
 
+impl Topology {
+    /// The Rust types of all JSON Schemas.
+    pub fn json_types(&self) -> JsonTypes {
+        JsonTypes::read(self)
+    }
+}
+
 impl JsonTypes {
-    /// Reads every schema.
-    pub fn new(topology: &Topology) -> Self {
+    pub(crate) fn read(topology: &Topology) -> Self {
         let pinned = topology.pinned_files();
         let mut reader = Reader::new(modules(topology, &pinned));
         let mut by_file: BTreeMap<FileId, DefinitionId> = BTreeMap::new();

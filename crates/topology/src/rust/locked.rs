@@ -10,10 +10,9 @@ use schema::avro::TypeId;
 
 use super::RustTypes;
 use super::ident::allocate;
-use super::json::JsonTypes;
 use crate::files::ProjectFiles;
-use crate::ir::Topology;
-use crate::ir::name_lock::{NameKey, NameLock};
+use crate::internal::ir::Topology;
+use crate::internal::ir::name_lock::{NameKey, NameLock};
 use crate::source::Location;
 
 /// The path of the lock file in a project.
@@ -155,7 +154,7 @@ pub fn contested(topology: &Topology) -> Vec<(String, [&NameKey; 2])> {
 
 /// The keys of all Avro types, and then those of all JSON Schema types.
 pub fn definition_keys(topology: &Topology) -> Vec<NameKey> {
-    let json = JsonTypes::new(topology);
+    let json = topology.json_types();
     let of_json = json.definitions().iter().map(|it| it.key(topology, &it.name));
     topology.avro.iter().map(|(id, _)| avro_key(topology, id)).chain(of_json).collect()
 }

@@ -7,7 +7,7 @@ use schema::protobuf::{self, Cardinality, FieldDescriptor, Kind};
 
 use super::json::{self, Shape};
 use super::{NullPlace, RustType, default};
-use crate::ir::{Schema, SchemaKind};
+use crate::internal::ir::{Schema, SchemaKind};
 use crate::source::Location;
 
 /// A field of a record.

@@ -3,7 +3,7 @@
 use schema::Document;
 
 use super::json::{self, Shape};
-use crate::ir::{Payload, Topology};
+use crate::internal::ir::{Payload, Topology};
 
 impl Topology {
     /// Whether a flow can use one key type for the other: they are equal, or plain JSON with the same properties.

@@ -1,7 +1,7 @@
 //! Tests that secrets are concealed wherever a manifest has them.
 
 use super::name::Certainty;
-use crate::ir::{ConfigText, Registry};
+use crate::internal::ir::{ConfigText, Registry};
 use crate::testing::load_section;
 
 const CLUSTER: &str = "cluster: { provider: external, bootstrap_servers: 'b:1' }";
@@ -41,7 +41,7 @@ fn secrets_are_concealed_despite_other_errors() {
              environments:\n  prod:\n    {CLUSTER}\n    {rest}\n"
         ));
         let text = &loaded.sources.iter().next().unwrap().1.text;
-        assert!(!format!("{text}{:?}", crate::check(&loaded)).contains("MARKER"), "{text}");
+        assert!(!format!("{text}{:?}", crate::check::check(&loaded)).contains("MARKER"), "{text}");
         assert!(text.contains(CLUSTER), "{text}");
     }
 }
@@ -104,7 +104,8 @@ fn a_header_with_any_written_secret_is_reported_and_not_exported() {
     ] {
         let registry = format!("registry: {{ url: 'https://r', headers: {{ {header} }} }}");
         let loaded = load_section(&format!("environments: {{ prod: {{ {CLUSTER}, {registry} }} }}\n"));
-        let is_reported = crate::check(&loaded).iter().any(|finding| finding.code == "cluster::written-password");
+        let is_reported =
+            crate::check::check(&loaded).iter().any(|finding| finding.code == "cluster::written-password");
         let variables = loaded.topology.unwrap().environments[0].authentication.registry_variables();
         assert_eq!((is_reported, variables[0].is_partly_secret()), (is_written, is_written), "{header}");
     }

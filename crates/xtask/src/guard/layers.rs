@@ -74,6 +74,12 @@ impl Layered {
         self.layers.iter().position(|layer| layer.contains(&module))
     }
 
+    /// Removes the inline modules that only group top-level modules, so that the facade can use their names.
+    fn without_parents(&self, line: &str) -> String {
+        let parents = ["internal", "operations"].into_iter().filter(|parent| self.layer(parent).is_none());
+        parents.fold(line.to_owned(), |line, parent| line.replace(&format!("crate::{parent}::"), "crate::"))
+    }
+
     /// Checks one file up to its unit tests. `path` is relative to the source directory.
     fn check(&self, path: &str, text: &str) -> Vec<String> {
         let (source, module) = (self.source, path.split(['/', '.']).next().unwrap_or_default());
@@ -87,6 +93,7 @@ impl Layered {
         let mut found = Vec::new();
         for (line, number) in lines.filter(|(line, _)| !line.trim_start().starts_with("//")) {
             let mut report = |problem: &str| found.push(format!("{source}/{path}:{number}: {problem}"));
+            let line = &self.without_parents(line);
             for target in line.split("crate::").skip(1).chain(line.split(&to_root).skip(1)).flat_map(first_segments) {
                 if target != module && self.layer(target).is_none_or(|target| target >= own) {
                     report(&format!("`{module}` imports `{target}`, which is not a lower layer"));

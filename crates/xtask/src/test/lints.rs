@@ -1,4 +1,5 @@
-//! Creates the checks of the tier `lint`: clippy, rustdoc, and the comparison of the Rust API with each release.
+//! Creates the checks of the tier `lint`: clippy, rustdoc, the CLI without the facades of its libraries, and the
+//! comparison of the Rust API with each release.
 
 use super::job::Job;
 use super::rust_api;
@@ -16,6 +17,8 @@ pub(super) fn jobs() -> Result<Vec<Job>, String> {
     let clippy =
         units.list.iter().map(|unit| units.check(unit, if unit.is_member { "clippy-driver" } else { "rustc" }));
     let mut jobs: Vec<Job> = clippy.collect();
+    let bare = units.with_cfg(&shell::root().join("cli/src/main.rs"), "without_facade")?;
+    jobs.extend(bare.list.iter().map(|unit| bare.check(unit, "rustc")));
     // These jobs include rustdoc for the libraries.
     jobs.extend(rust_api::check(&units, &packages)?);
     let directory = shell::target().join("lint-docs");

@@ -35,9 +35,12 @@ const CHECK: &str = "lint";
 pub(super) struct Units {
     checkout: PathBuf,
     pub(super) list: Vec<Unit>,
+    /// A `--cfg` that these checks add. They have job names and metadata of their own.
+    cfg: Option<&'static str>,
 }
 
 /// One invocation of the compiler.
+#[derive(Clone)]
 pub(super) struct Unit {
     /// Whether the crate is a workspace member. The others are generated crates of an example, used by the benchmarks.
     pub(super) is_member: bool,
@@ -53,8 +56,22 @@ impl Units {
         cargo.current_dir(checkout).env("CARGO_TARGET_DIR", shell::target());
         cargo.env("RUSTC_WRAPPER", shell::this_program()).env("RUSTC_WORKSPACE_WRAPPER", shell::this_program());
         let lines = shell::step_with_output("plan checks", &mut cargo)?;
-        shell::recreate(&metadata_directory())?;
-        Ok(Self { checkout: checkout.to_owned(), list: lines.lines().map(Unit::parse).collect::<Result<_, _>>()? })
+        let list = lines.lines().map(Unit::parse).collect::<Result<_, _>>()?;
+        let units = Self { checkout: checkout.to_owned(), list, cfg: None };
+        shell::recreate(&units.metadata_directory())?;
+        Ok(units)
+    }
+
+    /// The crate with the root file `root` and the repository's crates that it depends on, with another `--cfg`.
+    pub(super) fn with_cfg(&self, root: &Path, cfg: &'static str) -> Result<Self, String> {
+        let mut list = vec![self.of_root(root)?.clone()];
+        let mut others: Vec<&Unit> = self.list.iter().collect();
+        while let Some(next) = others.iter().position(|other| list.iter().any(|unit| unit.depends_on(other))) {
+            list.push(others.remove(next).clone());
+        }
+        let units = Self { checkout: self.checkout.clone(), list, cfg: Some(cfg) };
+        shell::recreate(&units.metadata_directory())?;
+        Ok(units)
     }
 
     /// The unit that compiles the crate with the root file `root`, rather than that crate's tests.
@@ -68,7 +85,7 @@ impl Units {
     /// Warnings are not denied, so that those are still checked.
     pub(super) fn check(&self, unit: &Unit, compiler: &str) -> Job {
         let mut command = self.command(unit, compiler, &[]);
-        command.arg("--emit=metadata").arg("--out-dir").arg(metadata_directory());
+        command.arg("--emit=metadata").arg("--out-dir").arg(self.metadata_directory());
         self.job(CHECK, unit, command)
     }
 
@@ -84,8 +101,12 @@ impl Units {
     }
 
     fn job(&self, task: &str, unit: &Unit, command: Command) -> Job {
-        let mut job = Job::new(unit.job_name(task), Tier::Lint, command, Expected::Silence);
-        job.after.extend(self.list.iter().filter(|other| unit.depends_on(other)).map(|other| other.job_name(CHECK)));
+        let name = |unit: &Unit, task: &str| match self.cfg {
+            Some(cfg) => format!("{} ({cfg})", unit.job_name(task)),
+            None => unit.job_name(task),
+        };
+        let mut job = Job::new(name(unit, task), Tier::Lint, command, Expected::Silence);
+        job.after.extend(self.list.iter().filter(|other| unit.depends_on(other)).map(|other| name(other, CHECK)));
         job.locks.insert(pool::IDLE.to_owned());
         job
     }
@@ -95,18 +116,24 @@ impl Units {
         let linted: BTreeSet<String> = self.list.iter().filter_map(Unit::metadata_file).collect();
         let mut command = supervisor::command(Priority::Idle, program);
         command.current_dir(&self.checkout).envs(&unit.variables);
-        command.arg("-L").arg(format!("dependency={}", metadata_directory().display()));
+        let directory = self.metadata_directory();
+        command.arg("-L").arg(format!("dependency={}", directory.display()));
+        command.args(self.cfg.map(|cfg| format!("--cfg={cfg}")));
         let mut arguments = unit.arguments.iter();
         while let Some(argument) = arguments.next() {
             if argument == "--out-dir" || omitted.contains(&argument.as_str()) {
                 arguments.next();
-            } else if let Some(dependency) = as_metadata(argument, &linted) {
+            } else if let Some(dependency) = as_metadata(argument, &linted, &directory) {
                 command.arg(dependency);
             } else if !["--emit=", "--error-format=", "--json="].iter().any(|option| argument.starts_with(option)) {
                 command.arg(argument);
             }
         }
         command
+    }
+
+    fn metadata_directory(&self) -> PathBuf {
+        shell::target().join(format!("{}-metadata", self.cfg.unwrap_or(CHECK)))
     }
 }
 
@@ -168,17 +195,13 @@ impl Unit {
 }
 
 /// Rewrites an `--extern` value, `NAME=LIBRARY`, to point at the library's metadata. For the files in `linted`, that is
-/// the metadata that clippy wrote.
-fn as_metadata(argument: &str, linted: &BTreeSet<String>) -> Option<String> {
+/// the metadata that their checks wrote into `directory`.
+fn as_metadata(argument: &str, linted: &BTreeSet<String>, directory: &Path) -> Option<String> {
     let (name, library) = argument.split_once('=')?;
     let library = Path::new(library);
     library.extension().filter(|extension| *extension == "rlib" || *extension == "rmeta")?;
     let built = library.with_extension("rmeta");
     let file = built.file_name()?.to_str()?;
-    let path = if linted.contains(file) { metadata_directory().join(file) } else { built };
+    let path = if linted.contains(file) { directory.join(file) } else { built };
     Some(format!("{name}={}", path.display()))
-}
-
-fn metadata_directory() -> PathBuf {
-    shell::target().join("lint-metadata")
 }

@@ -1,12 +1,12 @@
 //! Checks a file against a registered subject, or every schema of the manifest against the registry.
 
 use operate::internal::connect;
-use provision::Desired;
 use provision::connection::Timeouts;
+use provision::internal::Desired;
 use provision::registry::{Client, Refusal, SchemaVersion};
 use schema::compatibility::{Level, Older, Policy, check};
 use schema::{Document, Referenced, Source, Strictness};
-use topology::compatibility::{Audience, Texts, findings, version_not_compared};
+use topology::internal::compatibility::{Audience, Texts, findings, version_not_compared};
 use topology::source::{FileId, Sources};
 
 use super::CheckResult;
@@ -32,9 +32,9 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResu
         subject.compatibility = args.level.map(Level::from).or(subject.compatibility);
         subject.policy = args.policy.map(Policy::from).or(subject.policy);
     }
-    let observing = async { client.observe_declared(&desired).await.map_err(Failure::from) };
+    let observing = async { provision::internal::observe_subjects(&client, &desired).await.map_err(Failure::from) };
     let registry = interrupt::block_on(observing)?;
-    let (problems, notices) = provision::plan::check_external_schemas(&desired, Some(&registry));
+    let (problems, notices) = provision::internal::check_external_schemas(&desired, Some(&registry));
     desired.subjects.retain(|name, _| !desired.external.subjects.contains_key(name));
     client.require_readable(&registry, &desired.subjects)?;
     for notice in &notices {
@@ -46,7 +46,7 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResu
         return Err(Failure::findings(all.join("\n")).help(first.help.clone()));
     }
     let mut sources = project.sources.clone();
-    let diagnostics = provision::contracts::diagnostics(topology, &mut sources, &desired, &registry);
+    let diagnostics = provision::internal::contracts::diagnostics(topology, &mut sources, &desired, &registry);
     Ok(CheckResult { sources, diagnostics, level: None })
 }
 

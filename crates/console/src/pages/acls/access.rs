@@ -3,8 +3,8 @@
 use axum::response::Html;
 use maud::{Markup, html};
 use provision::internal::Authorization;
-use topology::Topology;
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::ir::Topology;
 
 use super::{labels, lookup, scope, source_badge, source_notice};
 use crate::acls::decision::{self, PrincipalAccess};

@@ -1,7 +1,7 @@
 //! Renders the parts of an ACL with the names that `kafka-acls` uses.
 
 use maud::{Markup, html};
-use topology::access::{Acl, Operation, Pattern, Resource};
+use topology::internal::access::{Acl, Operation, Pattern, Resource};
 
 use super::PARAMETERS;
 use crate::acls::AclStatus;

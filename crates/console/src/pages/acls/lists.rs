@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use provision::internal::{Authorization, overrides};
-use topology::access::{Acl, Operation, Resource};
+use topology::internal::access::{Acl, Operation, Resource};
 
 use super::labels::{self, ResourcePattern};
 use crate::acls::decision::decide;

@@ -3,9 +3,10 @@
 //! Rows are parsed from the output of `topology plan`, so that the console and the CLI use the same words.
 
 use maud::{Markup, html};
+use provision::internal::{Desired, Observed};
 use provision::plan::Step;
 use provision::runs::{Fate, Run, RunStep};
-use provision::{Desired, Observed, Outcome, Plan};
+use provision::{Outcome, Plan};
 
 use super::with_code;
 use crate::pages::config::in_units;
@@ -22,7 +23,7 @@ struct StepText {
 
 impl StepText {
     fn of(step: Step) -> Self {
-        let empty = provision::plan(&Desired::default(), &Observed::default());
+        let empty = provision::internal::plan(&Desired::default(), &Observed::default());
         let text = Plan { steps: vec![step], notices: Vec::new(), problems: Vec::new(), ..empty }.to_text(false);
         let mut lines = text.lines().take_while(|line| !line.is_empty()).map(str::trim);
         let (sign, resource) = lines.next().and_then(|line| line.split_once(' ')).unwrap_or_default();

@@ -8,7 +8,7 @@ use axum::response::Html;
 use maud::{Markup, html};
 use monitoring::messages::TopicReport;
 use monitoring::omission::{Omission, OmissionReason};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::{form, omissions, progress};
 use crate::consumption::Readers;

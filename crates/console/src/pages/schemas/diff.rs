@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::field_changes::field_changes;
 use super::subject::{MAX_LINES, truncated};
 use crate::pages::drift::with_code;
-use crate::system::Versions;
 use crate::ui::{self, Tile, Tone, View, units};
+use monitoring::Versions;
 
 /// A line of a schema, with its number.
 type Line<'a> = (usize, &'a str);

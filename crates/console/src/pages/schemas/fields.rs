@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 use monitoring::{SchemaField, SchemaFields};
 
-use crate::system::Versions;
 use crate::ui::{self, Table, Tone, View, units};
+use monitoring::Versions;
 
 pub(crate) fn fields(view: &View, versions: &Versions, schema: &Result<SchemaFields, String>) -> Markup {
     let schema = match schema {

@@ -2,12 +2,12 @@
 
 use axum::response::Html;
 use maud::{Markup, html};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::topics_by_subject;
 use crate::pages::topics;
-use crate::system::{Version, Versions};
 use crate::ui::{self, Page, Section, Tone, View, units};
+use monitoring::{Version, Versions};
 
 /// The maximum number of schema lines on a page.
 pub(super) const MAX_LINES: usize = 5_000;

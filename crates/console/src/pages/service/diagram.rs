@@ -3,8 +3,8 @@
 //! Topics are not drawn as nodes, so that the stages fit the page: a source or a sink names its topic and links to it.
 
 use maud::{Markup, PreEscaped, html};
-use topology::graph::{self, Edge, EdgeKind, Group, Health, NodeKind, Overlay};
-use topology::ir::{Processor, Stage, StageId};
+use topology::internal::graph::{self, Edge, EdgeKind, Group, Health, NodeKind, Overlay};
+use topology::internal::ir::{Processor, Stage, StageId};
 
 use super::{Snapshot, Tab};
 use crate::clock::now;

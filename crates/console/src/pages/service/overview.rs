@@ -32,7 +32,7 @@ fn coverage(snapshot: &Snapshot<'_>) -> Markup {
         @if let (Some(_), Err(why)) = (snapshot.service.group(), &snapshot.polled.sample.groups) {
             (ui::unavailable("Consumer lag", why))
         }
-        @if all == 0 && !snapshot.topology.has_generated_code(snapshot.service) {
+        @if all == 0 && !snapshot.service.has_generated_code() {
             (ui::notice(Tone::Info, "This service does not run generated code, so only Kafka's figures are shown."))
         } @else if all == 0 && snapshot.processes.is_empty() {
             (no_addresses(snapshot.name()))

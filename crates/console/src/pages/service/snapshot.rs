@@ -6,8 +6,7 @@ use maud::Markup;
 use provision::GroupStatus;
 use provision::lag::Quantity;
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::ir::{Service, Then};
+use topology::internal::ir::{Service, Then, Topology};
 
 use crate::history::Verdict;
 use crate::pages::groups;

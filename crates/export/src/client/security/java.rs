@@ -1,7 +1,7 @@
 //! Translates the authentication of an environment to Java properties. Config providers read the secrets and keys.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use topology::ir::{SaslMechanism, TokenSource};
+use topology::internal::ir::{SaslMechanism, TokenSource};
 
 use super::{CLUSTER, ClientSettings, LoginSettings, REGISTRY, is_standard_oidc, pairs};
 use crate::login;
@@ -16,7 +16,7 @@ const PROVIDERS: [(&str, &str, &str); 2] = [
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-').remove(b'_');
 
 impl ClientSettings<'_> {
-    pub(in crate::client) fn java_login(&self) -> LoginSettings {
+    pub(in crate::internal::client) fn java_login(&self) -> LoginSettings {
         let mut settings = self.registry_token();
         for (property, variable) in std::mem::take(&mut settings.secrets) {
             settings.set(unprefixed(property), format!("${{env:{variable}}}"));

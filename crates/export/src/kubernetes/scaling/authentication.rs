@@ -1,7 +1,7 @@
 //! Renders the authentication of KEDA's Kafka scaler. It uses the service's credentials, which may describe the group.
 
 use serde_json::{Value as Json, json};
-use topology::ir::{SaslMechanism, SecurityProtocol, Service, TokenSource};
+use topology::internal::ir::{SaslMechanism, SecurityProtocol, Service, TokenSource};
 
 use super::super::System;
 use super::super::pod::append;

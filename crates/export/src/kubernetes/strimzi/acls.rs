@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use topology::Topology;
-use topology::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource};
+use topology::internal::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource};
+use topology::internal::ir::Topology;
 use topology::name::PrincipalName;
 
 use crate::Error;

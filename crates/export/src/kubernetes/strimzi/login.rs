@@ -1,14 +1,14 @@
 //! How the users of a Strimzi cluster authenticate, and how that determines their principal names.
 
 use serde_json::{Value, json};
-use topology::ir::{Environment, SaslMechanism};
+use topology::internal::ir::{Environment, SaslMechanism};
 use topology::name::PrincipalName;
 
 use crate::{Error, login, name};
 
 /// The kind of credential that identifies a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::kubernetes) enum Login {
+pub(in crate::internal::kubernetes) enum Login {
     /// A SCRAM password that Strimzi issues.
     Password,
     /// A certificate that Strimzi issues.
@@ -48,7 +48,7 @@ impl Login {
     }
 
     /// The name of a principal's `KafkaUser` resource.
-    pub(in crate::kubernetes) fn user_name(self, principal: &PrincipalName) -> Result<String, Error> {
+    pub(in crate::internal::kubernetes) fn user_name(self, principal: &PrincipalName) -> Result<String, Error> {
         let user = principal.as_str().strip_prefix("User:").unwrap_or_default();
         let user = user.strip_prefix(self.prefix()).unwrap_or(user);
         if name::resource(user) == user {

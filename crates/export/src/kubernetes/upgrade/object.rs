@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
-use topology::ir::{Namespace, Service};
+use topology::internal::ir::{Namespace, Service};
 
 use crate::name;
 

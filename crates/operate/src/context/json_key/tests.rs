@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use topology::ir::Side;
+use topology::internal::ir::Side;
 
-use crate::context::Encoders;
+use crate::operations::context::Encoders;
 
 const MANIFEST: &str = "topology: lab
 version: 1
@@ -19,7 +19,7 @@ const SCHEMA: &str = r#"{"title": "Id", "type": "object", "required": ["z"], "pr
     "one": {"anyOf": [{"type": "integer"}, {"type": "number"}]}}}"#;
 
 fn encoders(side: Side) -> Encoders {
-    let topology = topology::load("topology.yaml", MANIFEST, &|_| Ok(SCHEMA.into())).topology;
+    let topology = topology::internal::load::load("topology.yaml", MANIFEST, &|_| Ok(SCHEMA.into())).topology;
     let topology = topology.expect("the manifest is valid");
     let topic = topology.topics.first().expect("it has a topic");
     Encoders::declared(&topology, topic, side, &BTreeMap::new()).expect("the schema is valid")
@@ -73,7 +73,8 @@ topics: { orders: { key: [a, b], value: string, partitions: 7, subject_name_stra
         json!({ "title": title, "type": "object", "properties": properties }).to_string()
     };
     let read = |path: &str| Ok(schema(if path.ends_with("A.json") { "A" } else { "B" }).into());
-    let topology = topology::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+    let topology =
+        topology::internal::load::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
     let topic = topology.topics.first().expect("it has a topic");
     let ids = [("A".to_owned(), 1), ("B".to_owned(), 2)].into();
     let keys = Encoders::declared(&topology, topic, Side::Key, &ids).expect("the schemas are valid");

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use provision::desired::DesiredAccess;
-use provision::{Desired, Observed};
-use topology::Topology;
-use topology::access::{Acl, DeclaredAcl, declared};
+use provision::internal::{Desired, Observed};
+use topology::internal::access::{Acl, DeclaredAcl, declared};
+use topology::internal::ir::Topology;
 use topology::source::Sources;
 
 use super::Backend;
@@ -18,13 +18,13 @@ impl Backend {
     /// Observes the ACLs of all principals, and derives those of the manifest if there is one.
     pub fn acls(&self) -> (Result<Observed, Failure>, Option<DeclaredAcls>) {
         let loaded = self.loaded();
-        let manifest = loaded.context.topology().zip(loaded.project.as_ref());
+        let manifest = loaded.context.manifest().zip(loaded.project.as_ref());
         let declared = manifest.map(|(topology, project)| reasons(topology, &project.sources));
         // Confluent Cloud has two names for a service account. Passing the declared ACLs selects the manifest's name.
         let acls = declared.iter().flat_map(BTreeMap::keys).map(|acl| (acl.clone(), String::new())).collect();
         let desired =
             Desired { access: Some(DesiredAccess { acls, ..DesiredAccess::default() }), ..Desired::default() };
-        let observed = self.client_runtime.block_on(provision::observe(&loaded.context.connection, &desired));
+        let observed = self.client_runtime.block_on(provision::internal::observe(&loaded.context.connection, &desired));
         (observed.map_err(Failure::from), declared)
     }
 }

@@ -18,11 +18,12 @@ use crate::dlq::{DeadLetterQueue, DlqFilter, DlqReplay, DlqReplayOptions};
 use crate::event::Observer;
 use crate::failure::Failure;
 use crate::internal::local::names;
+use crate::interrupt;
 use crate::offsets::{self, OffsetChange, Selection};
+use crate::operations::monitor;
+use crate::operations::plan::compare::blocked;
+use crate::operations::replicas::{self, ReplicaOperation};
 use crate::pause::ChangeOptions;
-use crate::plan::compare::blocked;
-use crate::replicas::{self, ReplicaOperation};
-use crate::{interrupt, monitor};
 
 /// How long a request waits for a reassignment. After that, the reassignment continues in the background.
 const REASSIGNMENT_WAIT: Duration = Duration::from_secs(3);
@@ -118,7 +119,8 @@ impl Backend {
         if mode == Mode::DryRun {
             return Ok(format!("would restart {}", processes.join(", ")));
         }
-        crate::local::control(&folder, supervisor::Action::Restart, &processes, observer).map(|_| String::new())
+        crate::operations::processes::control(&folder, supervisor::Action::Restart, &processes, observer)
+            .map(|_| String::new())
     }
 
     /// Plans an election or a reassignment, passes the plan to `show`, and applies it.
@@ -132,8 +134,13 @@ impl Backend {
         let loaded = self.loaded();
         topic.iter().try_for_each(|name| loaded.context.require_own_topic(name))?;
         let connection = loaded.context.connection.clone();
-        let topology = loaded.context.topology.as_deref();
-        let mut plan = operation.plan_for(topology, &connection, &topic.into_iter().cloned().collect())?;
+        let topology = loaded.context.manifest();
+        let mut plan = crate::operations::replicas::plan_for(
+            operation,
+            topology,
+            &connection,
+            &topic.into_iter().cloned().collect(),
+        )?;
         if plan.is_empty() {
             let notices: String = plan.notices.iter().map(|notice| format!("{notice}\n")).collect();
             return Ok(notices + operation.nothing_to_do());

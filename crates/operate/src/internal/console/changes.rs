@@ -7,15 +7,16 @@ use std::time::{Duration, Instant};
 
 use monitoring::Apply;
 use provision::claims::CLAIMS_TOPIC;
+use provision::internal::{Desired, Observed};
 use provision::observed::Controllers;
 use provision::runs::{Run, Runs};
-use provision::{Desired, Drift, Observed, Plan};
+use provision::{Drift, Plan};
 
 use super::manifest::Loaded;
 use super::{Backend, lock};
 use crate::failure::Failure;
-use crate::plan::compare::declared;
-use crate::plan::{PlanReport, PlanRequest};
+use crate::operations::plan::compare::declared;
+use crate::operations::plan::{PlanReport, PlanRequest};
 
 /// How long the list of applies is reused while the end offset of the history topic is unknown.
 const UNKNOWN_OFFSET_TTL: Duration = Duration::from_mins(5);
@@ -45,14 +46,14 @@ impl Backend {
         let manifest_problem = self.reload().err().map(|failure| failure.sentence());
         let (desired, poller) = (self.loaded().desired(), self.poller.clone());
         let (mut desired, (mut observed, mut registry_problem), controllers) = self.request(async move {
-            let observed = Box::pin(poller.observe(&desired)).await?;
+            let observed = Box::pin(provision::internal::poll_cluster(&poller, &desired)).await?;
             Ok::<_, provision::Error>((desired, observed, poller.controllers().await))
         })?;
         if registry_problem.is_some() {
             desired.subjects.clear();
         }
-        let plan = provision::plan(&desired, &observed);
-        if self.loaded().context.topology().is_none() {
+        let plan = provision::internal::plan(&desired, &observed);
+        if self.loaded().context.manifest().is_none() {
             // No subject is declared, so the comparison has not contacted the registry.
             let poller = self.poller.clone();
             match self.request(async move { poller.registry().await }) {
@@ -78,7 +79,7 @@ impl Backend {
         let loaded = self.latest()?;
         let request = plan_request(&loaded)?;
         let desired = declared(&request).claimed_by(request.topology);
-        Ok(self.client_runtime.block_on(provision::drift(&loaded.context.connection, &desired))?)
+        Ok(self.client_runtime.block_on(provision::internal::drift(&loaded.context.connection, &desired))?)
     }
 
     pub fn run_history(&self) -> Result<Runs, Failure> {
@@ -112,7 +113,7 @@ impl Backend {
 /// Adds the schema warnings of each subject to the risks of its schema step. `topology plan` prints the same warnings
 /// with excerpts of the schema file.
 fn add_schema_warnings(PlanReport { plan, desired, observed, .. }: &mut PlanReport) {
-    for (subject, report) in provision::contracts::check(desired, observed) {
+    for (subject, report) in provision::internal::contracts::check(desired, observed) {
         let id = format!("subject/{subject}/schema");
         let Some(step) = plan.steps.iter_mut().find(|step| step.id == id) else { continue };
         let differences = report.warnings.iter().flat_map(|warning| &warning.differences);
@@ -131,7 +132,7 @@ fn apply(run: &Run) -> Apply {
 
 fn plan_request(loaded: &Loaded) -> Result<PlanRequest<'_>, Failure> {
     let (Some(project), Some(topology), Some(environment)) =
-        (&loaded.project, loaded.context.topology(), &loaded.environment)
+        (&loaded.project, loaded.context.manifest(), &loaded.environment)
     else {
         return Err(Failure::usage("the console was started without a manifest"));
     };

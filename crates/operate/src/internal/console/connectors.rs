@@ -1,14 +1,14 @@
 //! Reads the status of connectors for the console.
 
 use super::{Backend, lock};
-use crate::connectors::{self, ConnectorSummary};
 use crate::failure::Failure;
+use crate::operations::connectors::{self, ConnectorSummary};
 
 impl Backend {
     /// The status of every connector. Sends no request unless the manifest has one.
     pub fn connectors(&self) -> Result<Vec<ConnectorSummary>, Failure> {
         let context = &self.loaded().context;
-        let Some(topology) = context.topology().filter(|topology| topology.existing_connectors().next().is_some())
+        let Some(topology) = context.manifest().filter(|topology| topology.existing_connectors().next().is_some())
         else {
             return Ok(Vec::new());
         };

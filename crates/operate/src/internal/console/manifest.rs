@@ -4,12 +4,12 @@
 
 use std::path::PathBuf;
 
-use provision::Desired;
-use topology::ir::Environment;
+use provision::internal::Desired;
+use topology::internal::ir::Environment;
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::internal::project::{self, Project};
+use crate::operations::context::ClusterContext;
 
 /// A connected cluster with the last valid version of the manifest.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl Loaded {
         manifest: Option<PathBuf>,
         environment: Option<&str>,
     ) -> Result<Self, Failure> {
-        let environment = context.topology().map(|topology| project::environment(topology, environment));
+        let environment = context.manifest().map(|topology| project::environment(topology, environment));
         Ok(Self { environment: environment.transpose()?.cloned(), context, project, manifest })
     }
 
@@ -54,7 +54,7 @@ impl Loaded {
 
     /// The resources that the manifest declares; none without a manifest.
     pub(super) fn desired(&self) -> Desired {
-        let declared = self.context.topology().zip(self.environment.as_ref());
+        let declared = self.context.manifest().zip(self.environment.as_ref());
         declared.map(|(topology, environment)| Desired::for_environment(topology, environment)).unwrap_or_default()
     }
 }

@@ -4,7 +4,7 @@ use monitoring::{EntityHistory, InstanceScrape, ProcessDetails, StateRequest};
 use serde_json::Value;
 
 use super::{Backend, UP_EXITED};
-use crate::monitor::{self, Directory};
+use crate::operations::monitor::{self, Directory};
 
 impl Backend {
     pub fn scrape_instances(&self) -> Vec<InstanceScrape> {
@@ -35,7 +35,7 @@ impl Backend {
 
     fn with_directory<T>(&self, work: impl FnOnce(Directory<'_>) -> T) -> Option<T> {
         let (loaded, state) = (self.loaded(), self.state());
-        let topology = loaded.context.topology()?;
+        let topology = loaded.context.manifest()?;
         Some(work(Directory { topology, state: state.as_ref(), addresses: &self.config.service_addresses }))
     }
 }

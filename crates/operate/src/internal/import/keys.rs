@@ -8,7 +8,7 @@ use schema::Format;
 use serde_json::Value;
 use topology::import::internal::{Catalog, KeyPlacement, VersionKey, json_key_project};
 
-use crate::context::json_key::JsonKey;
+use crate::operations::context::json_key::JsonKey;
 
 /// Encodes the keys of one type as generated producers do.
 pub(super) enum KeyEncoder {

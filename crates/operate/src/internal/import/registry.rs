@@ -4,7 +4,7 @@ use provision::internal::subject_history;
 use provision::registry::{Client, Config, Listing, SchemaVersion};
 use provision::{Connection, Error};
 use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
-use topology::ir::subject_context;
+use topology::internal::ir::subject_context;
 
 /// The HTTP status for a principal that lacks a permission.
 const FORBIDDEN: u16 = 403;

@@ -12,7 +12,7 @@ use provision::log::{FetchPosition, Fetched, LogClient, LogEntry, LogError, Visi
 use records::partitions::PartitionId;
 use topology::import::FoundTopic;
 use topology::import::internal::{Catalog, TopicSample};
-use topology::ir::Side;
+use topology::internal::ir::Side;
 
 use super::keys::add_placement;
 use super::writers::{Classifier, SchemaIndex};

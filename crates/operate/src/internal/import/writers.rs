@@ -17,7 +17,7 @@ use records::partitions::PartitionId;
 use schema::{Document, Format};
 use serde::de::IgnoredAny;
 use topology::import::internal::{Catalog, SideSample, VersionKey, WriterSchema};
-use topology::ir::{Side, subject_context};
+use topology::internal::ir::{Side, subject_context};
 
 use super::keys::KeyEncoder;
 

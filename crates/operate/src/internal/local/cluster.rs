@@ -11,13 +11,12 @@ use launch::proc::identity::RunId;
 use launch::supervisor::{Check, Port, Probe};
 use launch::{Kind, ProcessSpec};
 use provision::{Connection, connection};
-use topology::Topology;
-use topology::ir::{Cluster, Coordination, Environment, Registry};
+use topology::internal::ir::{Cluster, Coordination, Environment, Registry, Topology};
 
 use crate::failure::Failure;
 use crate::internal::connect;
 use crate::internal::local::{Endpoints, REGISTRY, embedded};
-use crate::local::failed;
+use crate::operations::processes::failed;
 
 /// How long running brokers may take to discover each other.
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);

@@ -5,9 +5,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
-use topology::ir::{Command, Language, Service};
+use topology::Diagnostic;
+use topology::internal::ir::{Command, Language, Service, Topology};
 use topology::name::ServiceName;
-use topology::{Diagnostic, Topology};
 
 use crate::failure::Failure;
 use crate::internal::local::services::PackageProgram;
@@ -30,8 +30,7 @@ pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) ->
         let message = format!("program `{name}` of {} `{}` is not installed", service.noun(), service.name);
         Some(Diagnostic::error(NOT_FOUND, message).label(command.words.location, label).help(help))
     };
-    let checked =
-        topology.services.iter().filter(|service| topology.package_language(service) != Some(Language::Python));
+    let checked = topology.services.iter().filter(|service| service.package_language() != Some(Language::Python));
     let findings: Vec<Diagnostic> = checked.filter_map(missing).collect();
     if findings.is_empty() {
         return Ok(());

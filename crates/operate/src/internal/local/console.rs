@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use launch::ports::PortRequest;
 use launch::supervisor::{Port, Probe};
 use launch::{Kind, ProcessSpec};
-use topology::ir::Environment;
+use topology::internal::ir::Environment;
 
 use crate::failure::Failure;
 use crate::internal::local::cluster::current_executable;

@@ -6,7 +6,7 @@ use launch::folder::EnvironmentFolder;
 use launch::ports::{PortPlan, PortRequest};
 use launch::supervisor::Port;
 use launch::{Kind, ProcessSpec};
-use topology::ir::EmbeddedCluster;
+use topology::internal::ir::EmbeddedCluster;
 
 use crate::failure::Failure;
 use crate::internal::local::cluster::{current_executable, probe};

@@ -1,7 +1,7 @@
 //! Lists the ports that an environment needs, which are assigned before any process starts.
 
 use launch::ports::{FIRST_SERVICE_PORT, PortRequest, REGISTRY_PORT};
-use topology::ir::{Cluster, Environment, Registry};
+use topology::internal::ir::{Cluster, Environment, Registry};
 
 use crate::internal::local::services::Instance;
 use crate::internal::local::{REGISTRY, cluster, embedded};

@@ -22,7 +22,7 @@ pub fn check_links(project: &Project) -> Result<(), Failure> {
 /// The state that the last supervisor wrote; `None` after a clean shutdown. A corrupt file also counts as `None`,
 /// because `down` finds the project's processes without it and rewrites it.
 pub fn last(project: &Project) -> Result<Option<State>, Failure> {
-    crate::local::last_state(&folder(project))
+    crate::operations::processes::last_state(&folder(project))
 }
 
 /// The names of processes that a killed supervisor has left running.
@@ -34,7 +34,7 @@ pub fn orphans(project: &Project) -> Result<Vec<String>, Failure> {
 
 /// The state of the supervisor, if one is running.
 pub fn state(project: &Project) -> Result<Option<State>, Failure> {
-    crate::local::state(&folder(project))
+    crate::operations::processes::state(&folder(project))
 }
 
 /// Fails if the environment of `--env` does not exist, or another one is running.

@@ -8,7 +8,7 @@ use super::services::sibling;
 use super::{names, running};
 use crate::failure::Failure;
 use crate::internal::project::Project;
-use crate::local::{failed, number_of};
+use crate::operations::processes::{failed, number_of};
 
 /// The specifications of `count` instances of service `name`: the existing instances, then copies of the first.
 pub fn instances(

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use topology::Topology;
-use topology::ir::{Service, Side, SubjectVersion};
+use topology::internal::ir::{Service, Side, SubjectVersion, Topology};
 
 /// The digest of each subject, which also covers the subjects that it references.
 pub(super) struct SchemaDigests<'t> {

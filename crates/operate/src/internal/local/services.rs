@@ -7,8 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use launch::supervisor::{Port, Probe, Restart};
 use launch::{Kind, ProcessSpec};
-use topology::Topology;
-use topology::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind};
+use topology::internal::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind, Topology};
 use topology::name::ServiceName;
 
 use crate::failure::Failure;
@@ -16,8 +15,8 @@ use crate::internal::connect;
 use crate::internal::local::schemas::SchemaDigests;
 use crate::internal::local::{Endpoints, commands, running};
 use crate::internal::project::Project;
-use crate::program::service_variables;
-use crate::settings::require_values;
+use crate::operations::program::service_variables;
+use crate::operations::settings::require_values;
 
 /// One process of a service: `billing`, or `billing-2` if there are several instances.
 #[derive(Clone, Debug)]
@@ -139,8 +138,8 @@ fn of_service(
         program: program.clone(),
         number,
         role: Role::of(topology, service),
-        has_metrics: topology.serves_metrics(service),
-        may_listen: topology.package_language(service).is_some(),
+        has_metrics: service.serves_metrics(),
+        may_listen: service.package_language().is_some(),
         schemas,
     })
 }
@@ -209,7 +208,7 @@ pub fn shared_variables(
         all
     };
     variables.insert("TOPOLOGY_BOOTSTRAP_SERVERS".to_owned(), endpoints.bootstrap_servers.join(","));
-    variables.extend(crate::local::prefix_variables(topology));
+    variables.extend(crate::operations::processes::prefix_variables(topology));
     if let Some(url) = &endpoints.registry_url {
         variables.insert("TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(), url.clone());
     }

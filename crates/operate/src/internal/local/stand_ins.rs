@@ -2,9 +2,9 @@
 //!
 //! Only missing topics and subjects are created, and the manifest does not own them.
 
-use provision::{Connection, Desired, Plan};
-use topology::Topology;
-use topology::ir::Topic;
+use provision::internal::Desired;
+use provision::{Connection, Plan};
+use topology::internal::ir::{Topic, Topology};
 
 use crate::failure::Failure;
 
@@ -20,7 +20,7 @@ pub async fn plan(topology: &Topology, connection: &Connection) -> Result<Option
     topics.retain(|name, _| external.topics.contains_key(name));
     let mut desired = Desired { topics, ..Desired::subject_stand_ins(topology) };
 
-    let observed = provision::observe(connection, &desired).await?;
+    let observed = provision::internal::observe(connection, &desired).await?;
     desired.topics.retain(|name, _| !observed.topics.contains_key(name.as_str()));
     let registered = observed.registry.iter().flat_map(|registry| &registry.subjects);
     for (subject, _) in registered.filter(|(_, seen)| seen.latest.is_some()) {
@@ -32,5 +32,5 @@ pub async fn plan(topology: &Topology, connection: &Connection) -> Result<Option
         // An aggregate requires unlimited retention for its event topic.
         topic.config.insert("retention.ms".to_owned(), "-1".to_owned());
     }
-    Ok(Some(provision::plan(&desired, &observed)).filter(|plan| !plan.steps.is_empty()))
+    Ok(Some(provision::internal::plan(&desired, &observed)).filter(|plan| !plan.steps.is_empty()))
 }

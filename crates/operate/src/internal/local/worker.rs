@@ -10,9 +10,8 @@ use launch::distribution::Lookup;
 use launch::kafka::connect::{self as local, Artifact, WorkerSpec};
 use launch::ports::{CONNECT_PORT, PortRequest};
 use launch::proc::identity::RunId;
-use topology::Topology;
-use topology::ir::{
-    ConfigReference, ConfigText, Connect, ConnectProvider, Connector, Environment, MavenArtifact, Plugin,
+use topology::internal::ir::{
+    ConfigReference, ConfigText, Connect, ConnectProvider, Connector, Environment, MavenArtifact, Plugin, Topology,
 };
 use worktree::Files;
 
@@ -20,7 +19,7 @@ use crate::failure::Failure;
 use crate::internal::connect::lookup;
 use crate::internal::local::{Endpoints, running};
 use crate::internal::project::Project;
-use crate::local::failed;
+use crate::operations::processes::failed;
 
 /// The name of the process, and the label of its port.
 pub const PROCESS: &str = Connect::PROCESS;

@@ -13,8 +13,8 @@ use records::{Point, Record, timestamp};
 use tokio::task::JoinHandle;
 
 use super::{LogScan, PartitionScan, Selection, look_up, omissions};
-use crate::context::ClusterContext;
 use crate::failure::Failure;
+use crate::operations::context::ClusterContext;
 
 /// The interval at which added partitions are detected, and failed lookups are repeated.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);

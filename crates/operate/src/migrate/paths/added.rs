@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use codec::flow_record::{Conflict, FlowRecord, GroupInput, History, TopicGraph};
 use provision::Plan;
 use provision::plan::Notice;
-use topology::compatibility::internal::PathStart;
-use topology::ir::Service;
+use topology::internal::compatibility::PathStart;
+use topology::internal::ir::Service;
 
 use super::PathMigration;
 use crate::failure::Failure;
-use crate::plan::migration::needs_savepoint;
-use crate::plan::paths::on_cluster;
+use crate::operations::plan::migration::needs_savepoint;
+use crate::operations::plan::paths::on_cluster;
 
 impl PathMigration<'_> {
     /// Includes the added paths, unless the plan has an unresolved conflict. Returns the `selected` processors that

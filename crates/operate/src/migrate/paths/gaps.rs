@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use codec::flow_record::GroupInput;
 use codec::offset_metadata::hash;
-use topology::compatibility::internal::PathStart;
+use topology::internal::compatibility::PathStart;
 
 use super::input::InputOffsets;
 use super::stop::pause_for;
 use super::{PathMigration, refusal};
 use crate::failure::Failure;
-use crate::plan::abandoned::SUFFIXES;
+use crate::operations::plan::abandoned::SUFFIXES;
 
 const RUN_OLD_FLOW: &str = "start the previous version of its processor, and migrate while it is running";
 /// How long a topic must get no record, before two groups are expected to stop at its end.
@@ -179,7 +179,7 @@ impl PathMigration<'_> {
         let prefix = format!("{}-", owner.group);
         let topics = self.context.group_status(&owner.group)?.partitions.into_iter().map(|partition| partition.topic);
         Ok(topics
-            .filter(|it| it.starts_with(&prefix) && !kept.contains(it) && self.context.declared(it).is_none())
+            .filter(|it| it.starts_with(&prefix) && !kept.contains(it) && self.context.declared_topic(it).is_none())
             .collect())
     }
 

@@ -2,7 +2,7 @@
 
 use codec::flow_record::GroupInput;
 use codec::internal::offset_metadata::{Mark, OffsetMetadata};
-use topology::compatibility::internal::PathStart;
+use topology::internal::compatibility::PathStart;
 
 use super::PathMigration;
 use super::input::InputOffsets;

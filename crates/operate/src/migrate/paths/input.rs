@@ -11,12 +11,11 @@ use records::read::Range;
 use records::{Cluster, Partitions};
 
 use super::PathMigration;
-use crate::context::{self, ClusterContext};
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::log;
 use crate::offsets::Offsets;
-use crate::plan::paths::on_cluster;
+use crate::operations::context::{self, ClusterContext};
+use crate::operations::plan::paths::on_cluster;
+use crate::{interrupt, log};
 
 /// The offsets of an input at one moment.
 pub(super) struct InputOffsets {

@@ -8,11 +8,12 @@ use codec::flow_record::GroupInput;
 use launch::supervisor::Action;
 
 use super::PathMigration;
-use crate::context::Group;
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
+use crate::operations::context::Group;
+use crate::operations::processes;
 use crate::savepoint::{self, Savepoint};
-use crate::{interrupt, local, pause};
+use crate::{interrupt, pause};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a group may drain its input without progress.
@@ -125,7 +126,7 @@ impl PathMigration<'_> {
 
     fn stop_instances(&self, instances: &[String], observer: &dyn Observer) -> Result<(), Failure> {
         let Some(folder) = self.context.folder.as_ref().filter(|_| !instances.is_empty()) else { return Ok(()) };
-        local::control(folder, Action::Stop, instances, observer).map(drop)
+        processes::control(folder, Action::Stop, instances, observer).map(drop)
     }
 
     /// `None` if the group does not exist.

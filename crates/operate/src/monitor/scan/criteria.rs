@@ -7,16 +7,16 @@ use monitoring::search::{SearchRequest, TRANSACTION, TransactionState};
 use records::internal::Tally;
 use records::{Record, timestamp};
 use serde_json::{Value, json};
-use topology::ir::TimeZone;
+use topology::internal::ir::TimeZone;
 
 use super::matcher::{Match, Matcher, parse_filter};
 use super::range::TimeRange;
-use crate::context::ClusterContext;
 use crate::failure::Failure;
-use crate::monitor::decoding::{self, RecordDecoder};
+use crate::operations::context::ClusterContext;
+use crate::operations::monitor::decoding::{self, RecordDecoder};
 
 /// Tests and decodes the records of a search.
-pub(in crate::monitor) struct Criteria<'a> {
+pub(in crate::operations::monitor) struct Criteria<'a> {
     times: TimeRange,
     matcher: Matcher,
     decoder: RecordDecoder<'a>,
@@ -25,7 +25,7 @@ pub(in crate::monitor) struct Criteria<'a> {
 }
 
 impl<'a> Criteria<'a> {
-    pub(in crate::monitor) fn new(
+    pub(in crate::operations::monitor) fn new(
         context: &'a ClusterContext,
         request: &SearchRequest,
         times: TimeRange,
@@ -53,7 +53,7 @@ impl<'a> Criteria<'a> {
     }
 
     /// Fails if a time in the filter is not exactly one instant.
-    pub(in crate::monitor) fn check_times(&self) -> Result<(), Failure> {
+    pub(in crate::operations::monitor) fn check_times(&self) -> Result<(), Failure> {
         self.time_error.get().map_or(Ok(()), |error| Err(Failure::usage(error)))
     }
 
@@ -61,11 +61,15 @@ impl<'a> Criteria<'a> {
         self.matcher.matches_all() && self.times.to.is_none()
     }
 
-    pub(in crate::monitor) fn tally(&self) -> Tally {
+    pub(in crate::operations::monitor) fn tally(&self) -> Tally {
         self.matcher.tally()
     }
 
-    pub(in crate::monitor) fn test(&mut self, record: &Record, tally: &mut Tally) -> Result<Match, Failure> {
+    pub(in crate::operations::monitor) fn test(
+        &mut self,
+        record: &Record,
+        tally: &mut Tally,
+    ) -> Result<Match, Failure> {
         if self.times.contains(record.timestamp) {
             self.matcher.test(record, &mut self.decoder, tally)
         } else {
@@ -74,7 +78,7 @@ impl<'a> Criteria<'a> {
     }
 
     /// The JSON of a match.
-    pub(in crate::monitor) fn document(
+    pub(in crate::operations::monitor) fn document(
         &mut self,
         record: &Record,
         transaction: Option<TransactionState>,

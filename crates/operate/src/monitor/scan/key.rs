@@ -11,7 +11,7 @@ use records::{Payload, Record};
 use serde_json::Value;
 
 use crate::failure::Failure;
-use crate::monitor::decoding::RecordDecoder;
+use crate::operations::monitor::decoding::RecordDecoder;
 
 /// A key as the user typed it.
 pub(super) struct Key {

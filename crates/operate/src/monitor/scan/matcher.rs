@@ -2,20 +2,20 @@
 
 use records::Record;
 use records::filter::Filter;
-pub(in crate::monitor) use records::internal::Match;
+pub(in crate::operations::monitor) use records::internal::Match;
 use records::internal::{RecordFilter, Tally};
 
 use super::key::Key;
 use crate::failure::Failure;
-use crate::monitor::decoding::RecordDecoder;
+use crate::operations::monitor::decoding::RecordDecoder;
 
-pub(in crate::monitor) struct Matcher {
+pub(in crate::operations::monitor) struct Matcher {
     key: Option<Key>,
     filter: Option<RecordFilter>,
 }
 
 /// Parses a filter; `None` if it is empty.
-pub(in crate::monitor) fn parse_filter(text: &str) -> Result<Option<Filter>, String> {
+pub(in crate::operations::monitor) fn parse_filter(text: &str) -> Result<Option<Filter>, String> {
     match text.trim() {
         "" => Ok(None),
         text => text.parse().map(Some).map_err(|error| format!("cannot parse the filter: {error}")),
@@ -23,25 +23,25 @@ pub(in crate::monitor) fn parse_filter(text: &str) -> Result<Option<Filter>, Str
 }
 
 impl Matcher {
-    pub(in crate::monitor) fn new(key: &str, filter: Option<Filter>) -> Self {
+    pub(in crate::operations::monitor) fn new(key: &str, filter: Option<Filter>) -> Self {
         Self { key: (!key.is_empty()).then(|| Key::new(key)), filter: filter.map(RecordFilter::new) }
     }
 
-    pub(in crate::monitor) fn matches_all(&self) -> bool {
+    pub(in crate::operations::monitor) fn matches_all(&self) -> bool {
         self.key.is_none() && self.filter.is_none()
     }
 
     /// Sets the zone of the filter's times: it converts milliseconds on a local clock to epoch milliseconds.
-    pub(in crate::monitor) fn in_zone(self, zone: impl Fn(i64) -> i64 + 'static) -> Self {
+    pub(in crate::operations::monitor) fn in_zone(self, zone: impl Fn(i64) -> i64 + 'static) -> Self {
         Self { filter: self.filter.map(|filter| filter.in_zone(zone)), ..self }
     }
 
     /// An empty tally for the records of one topic.
-    pub(in crate::monitor) fn tally(&self) -> Tally {
+    pub(in crate::operations::monitor) fn tally(&self) -> Tally {
         self.filter.as_ref().map(RecordFilter::tally).unwrap_or_default()
     }
 
-    pub(in crate::monitor) fn test(
+    pub(in crate::operations::monitor) fn test(
         &self,
         record: &Record,
         decoder: &mut RecordDecoder<'_>,

@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use super::criteria::Criteria;
 use crate::failure::Failure;
-use crate::monitor::decoding::size;
+use crate::operations::monitor::decoding::size;
 
 /// The order in which a scan visits records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,24 +18,24 @@ use crate::log::scan::Selection;
 pub(super) const LOG_START: i64 = -1;
 
 /// The part of each partition that a search covers.
-pub(in crate::monitor) struct ScanRange {
-    pub(in crate::monitor) from: Option<Point>,
+pub(in crate::operations::monitor) struct ScanRange {
+    pub(in crate::operations::monitor) from: Option<Point>,
     /// The exclusive end offset.
     end: i64,
-    pub(in crate::monitor) times: TimeRange,
+    pub(in crate::operations::monitor) times: TimeRange,
     /// The offsets that earlier pages have left in each partition.
     cursor: Option<BTreeMap<i32, Range<i64>>>,
 }
 
 /// The earliest and the latest timestamp to include, in epoch milliseconds.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::monitor) struct TimeRange {
+pub(in crate::operations::monitor) struct TimeRange {
     pub(super) from: Option<i64>,
     pub(super) to: Option<i64>,
 }
 
 impl ScanRange {
-    pub(in crate::monitor) fn parse(request: &SearchRequest) -> Result<Self, String> {
+    pub(in crate::operations::monitor) fn parse(request: &SearchRequest) -> Result<Self, String> {
         let (from, to) = (parse_point(&request.scan.from, "start")?, parse_point(&request.to, "end")?);
         let time = |point| if let Some(Point::Time(millis)) = point { Some(millis) } else { None };
         let end = match (from, to) {

@@ -5,20 +5,18 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use provision::Observed;
-use provision::internal::SubjectNames;
+use provision::internal::{Observed, SubjectNames};
 use provision::observed::ObservedSubject;
 use provision::plan::RegisterSchema;
 use provision::registry::Client;
 use records::frame::Frame;
 use records::internal::message_name;
-use topology::Topology;
-use topology::ir::{Payload, SchemaId, SchemaKind, Side, Topic};
-use topology::rust::record;
+use topology::internal::ir::{Payload, SchemaId, SchemaKind, Side, Topic, Topology};
+use topology::internal::rust::record;
 
 use super::recent::{PayloadOutline, RecordOutline};
-use crate::context::schemas;
-use crate::plan::key_versions::PinnedIds;
+use crate::operations::context::schemas;
+use crate::operations::plan::key_versions::PinnedIds;
 
 /// The state of the registry before and after a plan.
 pub(super) struct EncodingComparison<'a> {
@@ -121,7 +119,7 @@ impl EncodingComparison<'_> {
     }
 
     fn new_key_version(&self, topic: &Topic, newest: Option<&PayloadOutline>) -> Option<EncodingChange> {
-        if self.topology.key_version(topic).is_some() {
+        if topic.key_version().is_some() {
             return None;
         }
         self.subjects_of(topic, Side::Key).iter().find_map(|(_, subject)| {
@@ -209,7 +207,7 @@ impl EncodingComparison<'_> {
                 let is_framed = || payload.schema_id().is_some_and(|id| self.undeclared_id(topic, side) == Some(id));
                 payload.length == 8 && !is_text && !is_framed()
             }
-            Payload::Schema(_) | Payload::OneOf(_) if !self.topology.is_unframed(topic, side) => {
+            Payload::Schema(_) | Payload::OneOf(_) if !topic.is_unframed(side) => {
                 payload.schema_id().is_some() || payload.has_id_header
             }
             Payload::Schema(id)
@@ -227,7 +225,7 @@ impl EncodingComparison<'_> {
         let subjects = self.subjects_of(topic, side);
         let latest = |subject: &str| self.seen(subject)?.latest.as_ref();
         if subjects.is_empty() {
-            self.undeclared_id(topic, side).filter(|_| !self.topology.is_unframed(topic, side))?;
+            self.undeclared_id(topic, side).filter(|_| !topic.is_unframed(side))?;
             return Some(unread(&format!(
                 "subject `{}-{}` has a schema that is not declared",
                 topic.name,
@@ -235,10 +233,10 @@ impl EncodingComparison<'_> {
             )));
         }
         let is_new = |subject: &str| self.registrations.contains_key(subject) && latest(subject).is_none();
-        if !self.topology.is_unframed(topic, side) && subjects.iter().all(|(_, subject)| is_new(subject)) {
+        if !topic.is_unframed(side) && subjects.iter().all(|(_, subject)| is_new(subject)) {
             return Some(unread("were not written under this subject"));
         }
-        if side == Side::Value || self.topology.key_version(topic).is_some() {
+        if side == Side::Value || topic.key_version().is_some() {
             return None;
         }
         subjects.iter().find_map(|(_, subject)| {
@@ -260,7 +258,7 @@ impl EncodingComparison<'_> {
 
     /// The subjects of a side. Plain JSON keys have none here, because their bytes do not depend on the registry.
     fn subjects_of(&self, topic: &Topic, side: Side) -> Vec<(SchemaId, String)> {
-        if side == Side::Key && self.topology.is_unframed(topic, side) {
+        if side == Side::Key && topic.is_unframed(side) {
             return Vec::new();
         }
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();

@@ -11,7 +11,7 @@ use provision::internal::join_all;
 use provision::log::{FetchPosition, LogClient, LogEntry, LogError, LogRecord, Visibility};
 use records::internal::SchemaHeader;
 use records::partitions::PartitionId;
-use topology::ir::Side;
+use topology::internal::ir::Side;
 
 /// The time limit for all topics.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,7 +47,7 @@ impl Depth {
 pub(super) type RecentRecords = BTreeMap<String, Vec<RecordOutline>>;
 
 /// Where the last records of topics are.
-pub(in crate::plan) struct TopicTails {
+pub(in crate::operations::plan) struct TopicTails {
     pub(super) client: LogClient,
     depth: Depth,
     empty: BTreeSet<String>,

@@ -6,8 +6,7 @@ use provision::log::LogClient;
 use provision::plan::Change;
 use provision::runs::Run;
 use provision::{Connection, Plan};
-use topology::Topology;
-use topology::ir::{Side, Topic};
+use topology::internal::ir::{Side, Topic, Topology};
 
 use super::keys_move;
 use super::recent::{self, Depth, PayloadOutline};
@@ -45,7 +44,7 @@ fn reverted_keys<'t>(topology: &'t Topology, run: &Run, plan: &Plan) -> Vec<(&'t
     let earlier: BTreeMap<&str, u32> = earlier.collect();
     let mut reverted = Vec::new();
     for topic in topology.managed_topics().filter(|topic| !deleted_topics.contains(topic.name.as_str())) {
-        if topology.is_unframed(topic, Side::Key) {
+        if topic.is_unframed(Side::Key) {
             continue;
         }
         // The manifest may already be reverted to a key without a schema.

@@ -1,14 +1,14 @@
 //! Checks that the new source of a store has each key in the partition that has its state.
 
 use codec::flow_record::GroupInput;
-use provision::{Connection, Observed};
-use topology::Topology;
-use topology::compatibility::internal::PathChange;
-use topology::ir::{Input, Operation, Part, TopicId};
+use provision::Connection;
+use provision::internal::Observed;
+use topology::internal::compatibility::PathChange;
+use topology::internal::ir::{Input, Operation, Part, TopicId, Topology};
 
 use super::on_cluster;
-use crate::plan::partitioning::follows_keys;
-use crate::plan::sample;
+use crate::operations::plan::partitioning::follows_keys;
+use crate::operations::plan::sample;
 
 /// Why keys would be separated from their state. A store behind a repartition topic does not depend on its source.
 pub(super) async fn obstacle(

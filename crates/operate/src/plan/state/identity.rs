@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 
 use codec::internal::migration::verdict_of_record;
 use codec::state_identity::{KEY, StateIdentity};
-use codegen::services::Store;
+use codegen::internal::services::Store;
+use provision::Connection;
+use provision::internal::Observed;
 use provision::plan::Notice;
-use provision::{Connection, Observed};
 use records::Record;
-use topology::Topology;
-use topology::compatibility::StateIdentities;
-use topology::compatibility::internal::StoreChange;
-use topology::ir::Environment;
+use topology::internal::compatibility::{StateIdentities, StoreChange};
+use topology::internal::ir::{Environment, Topology};
 
-use crate::plan::sample::{self, CHECKPOINT, Sample};
+use crate::operations::plan::sample::{self, CHECKPOINT, Sample};
 
 /// The key of the checkpoint that a store's own task writes with every commit.
 const STORE_CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets";

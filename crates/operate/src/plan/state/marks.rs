@@ -10,10 +10,10 @@ use records::Partitions;
 use records::offsets::Commit;
 use topology::name::GroupId;
 
-use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::offsets::Offsets;
-use crate::plan::PlanReport;
+use crate::operations::context::ClusterContext;
+use crate::operations::plan::PlanReport;
 
 /// The marks that `apply` must commit.
 #[derive(Clone, Debug, Default)]

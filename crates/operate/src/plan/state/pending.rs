@@ -8,20 +8,18 @@ use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, H
 use codec::internal::dropped::DroppedStages;
 use codec::internal::migration::Migration;
 use codec::offset_metadata::PendingResults;
-use provision::internal::store_changed;
+use provision::Connection;
+use provision::internal::{Observed, store_changed};
 use provision::plan::Notice;
-use provision::{Connection, Observed};
 use records::{Cluster, Partitions};
 use tokio::task::block_in_place;
-use topology::Topology;
-use topology::compatibility::allows_stranded_results;
-use topology::compatibility::internal::StoreChange;
-use topology::ir::{self, Service};
+use topology::internal::compatibility::{StoreChange, allows_stranded_results};
+use topology::internal::ir::{self, Service, Topology};
 
 use super::marks::RefusalMarks;
 use crate::flow_records::{self, LastFlows};
-use crate::plan::PlanRequest;
-use crate::plan::sample::Sample;
+use crate::operations::plan::PlanRequest;
+use crate::operations::plan::sample::Sample;
 
 /// The distinct topics and metadata of a group's committed offsets.
 type Offsets = BTreeSet<(String, String)>;
@@ -35,7 +33,7 @@ pub(super) async fn conflicts(
     latest: Option<&Sample>,
     connection: &Connection,
 ) -> (Vec<Notice>, RefusalMarks) {
-    let (topology, cluster) = (request.topology, crate::context::cluster(connection));
+    let (topology, cluster) = (request.topology, crate::operations::context::cluster(connection));
     let mut flows = topology.flow_records();
     let declared: BTreeSet<&str> = flows.values().flat_map(|flow| &flow.changelogs).map(String::as_str).collect();
     let is_declared =

@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use codec::state_identity::{self, StateIdentity};
 use codec::state_schema::{Chunk, ELEMENT_KEY, Mismatch, SCHEMA_KEY, StateSchema, are_equivalent};
-use codegen::services::Store;
+use codegen::internal::services::Store;
+use provision::Connection;
+use provision::internal::Observed;
 use provision::plan::Notice;
-use provision::{Connection, Observed};
 use records::Record;
 use records::partitions::PartitionId;
-use topology::Topology;
-use topology::compatibility::{RowSchemas, Unreadable};
-use topology::ir::StoredRows;
+use topology::internal::compatibility::{RowSchemas, Unreadable};
+use topology::internal::ir::{StoredRows, Topology};
 
 use crate::log;
-use crate::plan::read;
-use crate::plan::sample::CHECKPOINT;
+use crate::operations::plan::read;
+use crate::operations::plan::sample::CHECKPOINT;
 
 /// The time limit for one changelog.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
@@ -59,7 +59,7 @@ pub(super) async fn check(
     if contents.values().any(|content| content.has_unknown_schema(store)) {
         return Some(super::notice(store));
     }
-    let reader = RowSchemas::declared(topology, rows);
+    let reader = topology.row_schemas(rows);
     // Most partitions record the same schemas, which are parsed only once.
     let mut versions: Vec<(&StateSchema, RowSchemas)> = Vec::new();
     for recorded in contents.values().flat_map(|content| content.schemas.values()) {

@@ -2,13 +2,12 @@
 
 use codec::internal::migration::{Migration, Returning};
 use codec::offset_metadata::{RetiredChangelogs, changelog_id};
-use provision::Observed;
-use provision::internal::store_changed;
+use provision::internal::{Observed, store_changed};
 use provision::plan::Notice;
-use topology::compatibility::internal::StoreChange;
-use topology::ir::{FlowRole, Service};
+use topology::internal::compatibility::StoreChange;
+use topology::internal::ir::{FlowRole, Service};
 
-use crate::plan::PlanRequest;
+use crate::operations::plan::PlanRequest;
 
 const DISCARDED: &str = "its earlier state lacks the records since its removal, and is not used";
 

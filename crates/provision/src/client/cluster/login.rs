@@ -10,7 +10,7 @@ use krafka::__private::protocol::{
 use krafka::ProxyConfig;
 use krafka::auth::{AuthConfig, OAuthBearerToken, TlsConfig, TlsIdentity};
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::ir::SaslMechanism;
+use topology::internal::ir::SaslMechanism;
 
 use super::Cluster;
 use crate::client::connection::Connection;

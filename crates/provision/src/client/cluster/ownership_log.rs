@@ -16,7 +16,7 @@ use super::topics::TopicToCreate;
 use crate::model::error::{Error, Reason};
 
 /// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
-pub const CLAIMS_TOPIC: &str = topology::ir::Topic::OWNERSHIP_RECORDS;
+pub const CLAIMS_TOPIC: &str = topology::internal::ir::Topic::OWNERSHIP_RECORDS;
 
 /// The replication factor of the topic, if the cluster has enough brokers.
 const REPLICATION_FACTOR: u32 = 3;

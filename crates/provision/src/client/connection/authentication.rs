@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use auth::{Credentials, Server, Url, VariableError};
-use topology::ir::{AuthVariable, AuthVariableKind, Authentication, SaslMechanism};
+use topology::internal::ir::{AuthVariable, AuthVariableKind, Authentication, SaslMechanism};
 
 use super::{Connection, RegistryEndpoint, SaslLogin, Security, Tls};
 use crate::model::error::Error;

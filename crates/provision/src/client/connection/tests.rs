@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use topology::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
+use topology::internal::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
 use topology::source::{Location, Sources, Spanned};
 use topology::template::Template;
 
@@ -19,7 +19,7 @@ fn cluster() -> ExternalCluster {
     let template = |text: &str| Template::new(text, location());
     ExternalCluster {
         bootstrap_servers: Spanned::new(vec!["b1:9093".into()], location()),
-        security: topology::ir::Security {
+        security: topology::internal::ir::Security {
             protocol: SecurityProtocol::SaslSsl,
             sasl: Some(Sasl {
                 mechanism: SaslMechanism::ScramSha512,

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::ir::subject_context;
+use topology::internal::ir::subject_context;
 
 use super::Client;
 use super::concurrency::try_concurrently;

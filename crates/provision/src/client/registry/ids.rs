@@ -1,7 +1,7 @@
 //! Finds the schema that a record names, in any context of the registry.
 
 use serde::Deserialize;
-use topology::ir::subject_context;
+use topology::internal::ir::subject_context;
 
 use super::wire::{Refusal, SchemaVersion};
 use super::{Client, absent, encode};

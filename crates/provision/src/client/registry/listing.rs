@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::DeserializeOwned;
-use topology::ir::subject_context;
+use topology::internal::ir::subject_context;
 
 use super::concurrency::try_concurrently;
 use super::id_scan::NEAR;

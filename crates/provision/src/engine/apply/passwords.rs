@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use topology::ir::PasswordSource;
+use topology::internal::ir::PasswordSource;
 
 use crate::client::connection::Passwords;
 use crate::engine::plan::Plan;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::unreadable::Unreadable;
 use crate::client::cluster::Cluster;
@@ -19,6 +19,7 @@ use crate::resource::connector::snapshot;
 use crate::resource::ownership::baseline::{Baseline, fingerprint};
 use crate::resource::subject::baseline::COMPATIBILITY;
 use crate::resource::subject::model::ObservedRegistry;
+use crate::resource::subject::observe::observe_subjects;
 
 /// What the name of a difference starts with if it is a new ACL.
 pub(crate) const ACL: &str = "ACL ";
@@ -89,7 +90,7 @@ fn check_topic(view: &Ownership<'_>, topic: &Claimed, foreign: &[&Acl]) -> Basel
     let mut current = Baseline::default();
     current.acls.extend(foreign.iter().copied().map(fingerprint));
     let mut check = BaselineCheck { current: Some(current), ..BaselineCheck::default() };
-    let Some(baseline) = view.observed.extension().baselines.get(topic) else {
+    let Some(baseline) = view.observed.recorded.baselines.get(topic) else {
         // If the topic has only its owner's ACLs, none of them is new.
         return BaselineCheck { unreadable: (!foreign.is_empty()).then(|| Unreadable::no_baseline(topic)), ..check };
     };
@@ -109,7 +110,7 @@ async fn check_subjects(client: &Client, view: &Ownership<'_>, subjects: Vec<Str
     for (name, state) in client.subject_states(subjects).await? {
         let claimed = Claimed::Subject(name.clone());
         let mut check = BaselineCheck::default();
-        match (&state, view.observed.extension().baselines.get(&claimed)) {
+        match (&state, view.observed.recorded.baselines.get(&claimed)) {
             (Err(why), _) => check.unreadable = Some(Unreadable::subject(&claimed, why)),
             (Ok(_), None) => check.unreadable = Some(Unreadable::no_baseline(&claimed)),
             (Ok(current), Some(mut baseline)) => {
@@ -120,7 +121,7 @@ async fn check_subjects(client: &Client, view: &Ownership<'_>, subjects: Vec<Str
                 }
                 if let Some(wanted) = wanted.filter(|_| !version_differences(&baseline, current).is_empty()) {
                     if declared.is_none() {
-                        declared = Some(Box::pin(client.observe_declared(view.desired)).await?);
+                        declared = Some(Box::pin(observe_subjects(client, view.desired)).await?);
                     }
                     let seen = declared.as_ref().and_then(|registry| registry.subjects.get(name.as_str()));
                     if let Some(seen) = seen.filter(|seen| seen.withheld.is_none()) {

@@ -46,10 +46,10 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         };
         observed.access = Some(cluster.access_naming(is_named).await?);
         let authorizer = cluster.authorizer(observed.access.as_ref()).await;
-        observed.set_authorizer(authorizer);
+        observed.authorizer = authorizer;
     }
     order::observe_kinds_of(&cluster, &Vec::from_iter(&touched), &mut observed).await?;
-    let mut claims = cluster.claims_and_extension(&run.errand.manifest, observed.extension_mut()).await?;
+    let mut claims = cluster.claims_and_records(&run.errand.manifest, &mut observed.recorded).await?;
     let created = run.steps.iter().filter_map(|step| match &step.change {
         Change::CreateTopic(change) => {
             let topic = observed.topics.get(change.topic.as_str())?;
@@ -72,7 +72,7 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         let mut registry = client.present(subjects).await?;
         client.add_latest_references(&mut registry).await?;
         observed.registry = Some(registry);
-        observed.extension_mut().deletable = client.deletable(names).await?;
+        observed.deletable = client.deletable(names).await?;
     }
     order::observe_servers_of_run(connection, run, (&mut observed, &mut claims)).await?;
     Ok((observed, claims))

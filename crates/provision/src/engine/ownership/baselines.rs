@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::Ownership;
 use crate::resource::Claimed;
@@ -45,7 +45,7 @@ impl Ownership<'_> {
             if !is_ours || planned.known.contains_key(claimed) || planned.missing.contains(claimed) {
                 continue;
             }
-            let Some(stored) = self.observed.extension().baselines.get(claimed) else {
+            let Some(stored) = self.observed.recorded.baselines.get(claimed) else {
                 planned.missing.extend((!self.desired.destroys()).then(|| claimed.clone()));
                 continue;
             };
@@ -79,7 +79,7 @@ impl Ownership<'_> {
         let Claimed::Subject(name) = claimed else {
             // ACLs outlive their topic, so restoring a deleted topic must not accept them.
             self.records.get(claimed).filter(|claim| claim.manifest == self.claimant.manifest)?;
-            return self.observed.extension().baselines.get(claimed);
+            return self.observed.recorded.baselines.get(claimed);
         };
         let registry = self.observed.registry.as_ref()?;
         let is_blank = |seen: &ObservedSubject| {

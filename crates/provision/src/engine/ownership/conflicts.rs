@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::Ownership;
 use crate::model::problem::Problem;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::{Pattern, Resource, Right};
+use topology::internal::access::{Pattern, Resource, Right};
 
 use super::Ownership;
 use crate::resource::Claimed;

@@ -30,7 +30,7 @@ impl Plan {
 
 impl Ownership<'_> {
     pub(super) fn purge(&self, findings: &mut Findings) {
-        let Some(named) = self.desired.extension().purge.as_ref().filter(|_| self.claimant.deletion.is_some()) else {
+        let Some(named) = self.desired.purge.as_ref().filter(|_| self.claimant.deletion.is_some()) else {
             return;
         };
         self.add_soft_deleted(named, findings);
@@ -44,7 +44,7 @@ impl Ownership<'_> {
             }
         }
         // A subject that is gone is no problem, so that the command can be repeated.
-        let soft_deleted = &self.observed.extension().deletable.soft_deleted;
+        let soft_deleted = &self.observed.deletable.soft_deleted;
         let (existing, subjects): (Vec<_>, Vec<_>) = unmatched.into_iter().partition(|name| {
             self.claims.subjects_withheld.is_some()
                 || self.claims.subjects.contains(name)
@@ -56,7 +56,7 @@ impl Ownership<'_> {
 
     fn add_soft_deleted(&self, named: &BTreeSet<String>, findings: &mut Findings) {
         let mut subjects = Vec::new();
-        for name in &self.observed.extension().deletable.soft_deleted {
+        for name in &self.observed.deletable.soft_deleted {
             let claimed = Claimed::Subject(name.clone());
             let is_used = claimed.is_declared(self.desired) || self.desired.is_external(&claimed);
             if is_used || self.other_owner(&claimed).is_some() || self.successor(&claimed).is_some() {

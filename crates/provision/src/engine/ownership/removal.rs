@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::lineage::name_shared;
 use super::{Ownership, protection};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::Ownership;
 use crate::model::config::same_config;

@@ -16,10 +16,10 @@ use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
 use crate::model::packing::shrink_to_fit;
 use crate::resource::Claimed;
-use crate::resource::extension::ObservedExtension;
 use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
 use crate::resource::ownership::{Claim, ClaimLog, ClaimRecord, Claims};
+use crate::resource::state::Recorded;
 
 /// The operation that an error names when a write fails.
 const STORE: &str = "store the ownership records";
@@ -27,39 +27,35 @@ const STORE: &str = "store the ownership records";
 impl Cluster {
     /// Reads all ownership records, and the unfinished runs of a manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
-        self.claims_and_extension(manifest, &mut ObservedExtension::default()).await
+        self.claims_and_records(manifest, &mut Recorded::default()).await
     }
 
-    /// Like [`Self::claims`], and also stores the baselines and the last applied commits in `extension`.
-    pub(crate) async fn claims_and_extension(
-        &self,
-        manifest: &str,
-        extension: &mut ObservedExtension,
-    ) -> Result<Claims, Error> {
+    /// Like [`Self::claims`], and also stores the baselines and the last applied commits in `recorded`.
+    pub(crate) async fn claims_and_records(&self, manifest: &str, recorded: &mut Recorded) -> Result<Claims, Error> {
         if !self.has_ownership_log() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
             let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
             return Ok(Claims { log, ..Claims::default() });
         }
-        let claims = self.read_claims(ClaimTable::default(), manifest, extension).await?;
+        let claims = self.read_claims(ClaimTable::default(), manifest, recorded).await?;
         if claims.unfinished.is_empty() {
             return Ok(claims);
         }
         drop(claims);
-        self.read_claims(ClaimTable { stores_steps: true, ..ClaimTable::default() }, manifest, extension).await
+        self.read_claims(ClaimTable { stores_steps: true, ..ClaimTable::default() }, manifest, recorded).await
     }
 
     async fn read_claims(
         &self,
         mut table: ClaimTable,
         manifest: &str,
-        extension: &mut ObservedExtension,
+        recorded: &mut Recorded,
     ) -> Result<Claims, Error> {
         let scanned = self.scan(&mut |record| table.add(record)).await;
         match scanned {
             Ok(()) => {
-                extension.baselines = std::mem::take(&mut table.baselines);
-                Ok(table.into_claims(manifest, extension))
+                recorded.baselines = std::mem::take(&mut table.baselines);
+                Ok(table.into_claims(manifest, recorded))
             }
             Err(error) if is_unauthorized(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("return the ownership records", error)),
@@ -137,9 +133,9 @@ impl ClaimTable {
     }
 
     /// The ownership records, with the unfinished runs of a manifest.
-    fn into_claims(self, manifest: &str, extension: &mut ObservedExtension) -> Claims {
+    fn into_claims(self, manifest: &str, recorded: &mut Recorded) -> Claims {
         let run_log = RunLog::new(self.runs.into_values(), now());
-        extension.last_applied = run_log.last_applied(manifest);
+        recorded.last_applied = run_log.last_applied(manifest);
         let runs =
             Claims { unfinished: run_log.unfinished(manifest), last_run: run_log.last().cloned(), ..Claims::default() };
         if !self.later.is_empty() {

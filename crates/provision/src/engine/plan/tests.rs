@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 use schema::compatibility::{Level, Policy};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::{Counts, Plan, plan};
 use crate::client::registry::wire::Verdict;

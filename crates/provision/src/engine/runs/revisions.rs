@@ -55,7 +55,7 @@ pub async fn history(connection: &Connection, manifest: &str) -> Result<History,
 
 /// The commit of the observed manifest that was last applied to an environment.
 pub fn last_applied<'o>(observed: &'o Observed, environment: &str) -> Option<&'o CommitId> {
-    observed.extension().last_applied.get(environment)
+    observed.recorded.last_applied.get(environment)
 }
 
 /// The comparison of a plan's revision with the last applied commit.

@@ -1,7 +1,9 @@
 //! Compares what a principal may do with what `plan` and `apply` need, and writes the missing ACLs in the manifest's syntax.
 
 use serde_json::json;
-use topology::access::Operation::{self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
+use topology::internal::access::Operation::{
+    self, Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write,
+};
 
 use super::Check;
 use crate::client::cluster::Cluster;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Instant;
 
-use topology::ir::Start;
+use topology::internal::ir::Start;
 
 use super::backlog::{Backlog, GroupBacklog, LagReport, ReadProblem};
 use super::list_offsets::LogEnd;

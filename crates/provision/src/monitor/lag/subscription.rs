@@ -1,7 +1,6 @@
 //! The consumer groups that a manifest declares.
 
-use topology::Topology;
-use topology::ir::{Service, Start};
+use topology::internal::ir::{Service, Start, Topology};
 use topology::name::GroupId;
 
 /// The facts about a consumer group that its lag depends on and that the cluster does not report.
@@ -18,18 +17,16 @@ pub struct Subscription {
     pub topics: Vec<String>,
 }
 
-impl Subscription {
-    /// The subscriptions of all consumers and processors, and then of all sink connectors, in manifest order.
-    pub fn all(topology: &Topology) -> Vec<Self> {
-        let of = |service: &Service| {
-            let reading = service.reading()?;
-            let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
-            Some(Self { group: reading.group.clone(), start: reading.start, topics: topics.collect() })
-        };
-        let sinks = topology.sinks().map(|(sink, group)| {
-            let topics = sink.reads().map(|topic| topology[topic.value].name.to_string());
-            Self { group, start: topology.sink_start(sink), topics: topics.collect() }
-        });
-        topology.services.iter().filter_map(of).chain(sinks).collect()
-    }
+/// The subscriptions of all consumers and processors, and then of all sink connectors, in manifest order.
+pub fn subscriptions(topology: &Topology) -> Vec<Subscription> {
+    let of = |service: &Service| {
+        let reading = service.reading()?;
+        let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
+        Some(Subscription { group: reading.group.clone(), start: reading.start, topics: topics.collect() })
+    };
+    let sinks = topology.sinks().map(|(sink, group)| {
+        let topics = sink.reads().map(|topic| topology[topic.value].name.to_string());
+        Subscription { group, start: topology.sink_start(sink), topics: topics.collect() }
+    });
+    topology.services.iter().filter_map(of).chain(sinks).collect()
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use krafka::__private::protocol::ApiKey;
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::access::{Acl, Resource};
+use topology::internal::access::{Acl, Resource};
 
 use super::model::ObservedAccess;
 use super::observe::send_request;

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use topology::access::{Acl, Operation, Pattern, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Right};
 
 /// Whether a principal may perform an operation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::{Bytes, BytesMut};
 use krafka::__private::protocol::{ApiKey, Decode as _, Encode as _, KafkaString, TryEncode as _};
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::access::Operation;
+use topology::internal::access::Operation;
 
 use super::wire::{OPERATIONS, list, string, to_code};
 use crate::client::cluster::Cluster;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::model::ObservedAccess;
 use crate::resource::Claimed;

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::authorization::Authorization;
 

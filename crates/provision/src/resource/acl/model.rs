@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use topology::access::{Acl, Right};
+use topology::internal::access::{Acl, Right};
 use topology::name::PrincipalName;
 
 use super::authorization::Authorization;
-use crate::resource::extension::ObservedExtension;
 use crate::resource::state::DesiredAccess;
 
 /// The reason in [`ObservedAccess::Withheld`] when the cluster has no authorizer.
@@ -62,15 +61,12 @@ pub fn decision(acls: &[Acl], principal: &str, right: &Right) -> Decision {
 
 /// The settings of the authorizer that determine the effect of an ACL.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ObservedAuthorizer {
     /// The principal of this connection, derived from its login; absent if the ACLs were not read.
     pub principal: Option<String>,
     /// Whether `allow.everyone.if.no.acl.found=true` could not be ruled out. Apache Kafka reports that the setting is present,
     /// but not its value.
     pub may_allow_everyone: bool,
-    #[serde(default)]
-    pub(in crate::resource) extension: Box<ObservedExtension>,
 }
 
 impl DesiredAccess {

@@ -5,7 +5,7 @@ use krafka::__private::network::BrokerConnection;
 use krafka::__private::protocol::ApiKey;
 use krafka::admin::{ConfigResource, DescribeConfigsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::access::{Acl, Operation, Right};
+use topology::internal::access::{Acl, Operation, Right};
 
 use super::index::AclIndex;
 use super::model::{NO_AUTHORIZER, ObservedAccess, ObservedAuthorizer};
@@ -72,7 +72,7 @@ impl Cluster {
         };
         let reported = if self.may_be_mapped { self.reported_principal().await } else { None };
         let principal = reported.or_else(|| Some(self.principal.clone()));
-        ObservedAuthorizer { principal, may_allow_everyone, ..ObservedAuthorizer::default() }
+        ObservedAuthorizer { principal, may_allow_everyone }
     }
 
     /// The value of `allow.everyone.if.no.acl.found`; `None` if the broker hides it or its configs cannot be described.

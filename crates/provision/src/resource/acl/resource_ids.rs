@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 const EVERY_RESOURCE_ID: &str = "UserV2:*";
 
@@ -38,7 +38,7 @@ pub(super) fn merged(unfiltered: Vec<Acl>, by_resource_id: Vec<Acl>, is_named: i
 
 #[cfg(test)]
 mod tests {
-    use topology::access::{Operation, Right};
+    use topology::internal::access::{Operation, Right};
 
     use super::*;
 

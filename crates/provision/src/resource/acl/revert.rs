@@ -1,6 +1,6 @@
 //! The inverse of creating or deleting an ACL.
 
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use super::model::ObservedAccess;
 use crate::resource::change::Change;

@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 use topology::platform::Platform;
 
 use super::index::{AclIndex, Requester};

@@ -9,7 +9,7 @@ mod tests;
 use bytes::Bytes;
 use krafka::__private::protocol::{Decode as _, Encode as _, KafkaString, TryEncode as _};
 use krafka::error::{ErrorCode, KrafkaError};
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 
 pub(super) const VERSION: i16 = 1;
 

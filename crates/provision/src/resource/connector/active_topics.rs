@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
-use topology::Topology;
-use topology::ir::{Connector, ConnectorKind};
+use topology::internal::ir::{Connector, ConnectorKind, Topology};
 
 use super::client::{ConnectClient, MAX_REQUESTS, path};
 use super::model::{DesiredConnector, SetConnector};

@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use database::internal::{Catalog, Dialect, Source};
 use topology::convert::internal::property;
-use topology::ir::{ConfigPart, ConfigReference, ConfigText, DatabaseKind};
+use topology::internal::ir::{ConfigPart, ConfigReference, ConfigText, DatabaseKind};
 
 use super::observe::NO_WORKERS;
 use crate::client::connection::Connection;

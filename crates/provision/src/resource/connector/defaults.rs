@@ -3,7 +3,7 @@
 //! Neither their presence nor their absence is a difference. So they restart no existing connector, and workers that
 //! refuse one get the connector without it.
 
-use topology::ir::ConnectorKind;
+use topology::internal::ir::ConnectorKind;
 
 use super::model::ConnectorDefinition;
 

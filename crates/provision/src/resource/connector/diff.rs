@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::ir::ConnectorKind;
+use topology::internal::ir::ConnectorKind;
 
 use super::model::{ConnectorDefinition, DesiredConnector, SetConnector};
 use super::sink::SourceTables;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::import::FoundConnector;
-use topology::ir::ConnectorKind;
+use topology::internal::ir::ConnectorKind;
 
 use super::client::ConnectClient;
 use crate::model::error::Error;

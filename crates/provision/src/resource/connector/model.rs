@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use topology::Topology;
-use topology::ir::{ConfigText, Connector, ConnectorKind, SourceModel};
+use topology::internal::ir::{ConfigText, Connector, ConnectorKind, SourceModel, Topology};
 
 use super::sharing::Subscriptions;
 use super::sink::{self, SourceTables};
@@ -13,7 +12,6 @@ use super::snapshot::state::SourceState;
 use crate::model::config::Override;
 use crate::model::reply::Reply;
 use crate::resource::Applied;
-use crate::resource::extension::DesiredExtension;
 use crate::resource::ownership::Claim;
 
 /// A connector as the manifest declares it.
@@ -46,13 +44,11 @@ pub struct DesiredConnector {
 
 /// How a plan treats connectors. The default suits a plan that someone reviews.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ConnectorRules {
     /// Whether removed connectors are deleted even if nothing else is. Their offsets stay.
     pub deletes_removed: bool,
     /// If set, a step that may lose the offsets of any other connector is a problem instead of a risk.
     pub may_reread: Option<BTreeSet<String>>,
-    pub(in crate::resource) extension: Box<DesiredExtension>,
 }
 
 /// A connector on one Connect cluster.

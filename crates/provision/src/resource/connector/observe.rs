@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::ir::{ConfigText, ConnectorKind};
+use topology::internal::ir::{ConfigText, ConnectorKind, Topology};
 
 use super::client::{ConnectClient, Info};
 use super::model::{ConnectorDefinition, DesiredConnector, ObservedConnect, ObservedConnector};
@@ -229,18 +228,19 @@ fn read(
     })
 }
 
-impl ConnectClient {
-    /// The status of every connector, in one request; `None` for one that has only its name in common with a declared one.
-    ///
-    /// This needs no ownership records, which the connectors of an export lack.
-    pub fn statuses_for(&self, topology: &Topology) -> Result<BTreeMap<String, Option<ConnectorStatus>>, Error> {
-        let declared = DesiredConnector::all(topology);
-        let checked = |(name, (status, info)): (String, (ConnectorStatus, Info))| {
-            let is_shown = declared.get(&name).is_none_or(|it| is_declared(&it.config, &info.config, &self.lookup));
-            (name, is_shown.then_some(status))
-        };
-        Ok(self.statuses()?.into_iter().map(checked).collect())
-    }
+/// The status of every connector, in one request; `None` for one that has only its name in common with a declared one.
+///
+/// This needs no ownership records, which the connectors of an export lack.
+pub fn connector_statuses(
+    client: &ConnectClient,
+    topology: &Topology,
+) -> Result<BTreeMap<String, Option<ConnectorStatus>>, Error> {
+    let declared = DesiredConnector::all(topology);
+    let checked = |(name, (status, info)): (String, (ConnectorStatus, Info))| {
+        let is_shown = declared.get(&name).is_none_or(|it| is_declared(&it.config, &info.config, &client.lookup));
+        (name, is_shown.then_some(status))
+    };
+    Ok(client.statuses()?.into_iter().map(checked).collect())
 }
 
 impl Info {

@@ -3,7 +3,7 @@
 //! Only the worker knows what its config providers resolve. Such a secret is found by its surroundings, which can miss it, so
 //! a trace is never stored.
 
-use topology::ir::ConfigText;
+use topology::internal::ir::ConfigText;
 
 use super::client::{ConnectClient, RawConfig};
 use super::status::ConnectorStatus;

@@ -1,6 +1,6 @@
 //! Says what a connector will read again, and what stays behind, when it is deleted, replaced or reset.
 
-use topology::ir::{ConfigText, ConnectorKind, DatabaseKind, replication_slot};
+use topology::internal::ir::{ConfigText, ConnectorKind, DatabaseKind, replication_slot};
 
 use super::model::{ConnectorDefinition, SetConnector};
 use super::sink::SourceTables;

@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use auth::{Credentials, Server, Url};
-use topology::Topology;
-use topology::ir::{AuthVariable, ConfigText, ConnectProvider, Environment, Registry};
+use topology::internal::ir::{AuthVariable, ConfigText, ConnectProvider, Environment, Registry, Topology};
 use topology::template::Template;
 
 use super::written::WrittenConfigs;
@@ -43,37 +42,6 @@ enum Address {
 }
 
 impl Connection {
-    /// Sets the Connect cluster of an environment whose manifest is in the directory `root`.
-    ///
-    /// `local_url` is the URL of the worker that `up` runs, if there is one. `lookup` returns the variables of the login
-    /// and of the connectors.
-    #[must_use]
-    pub fn with_connect(
-        self,
-        (topology, environment): (&Topology, &Environment),
-        (root, local_url): (&Path, Option<&str>),
-        lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
-    ) -> Self {
-        let connection = self.with_extension(WrittenConfigs::of(topology));
-        let address = match (&environment.connect.provider, local_url) {
-            (ConnectProvider::External { url, credentials }, _) => Address::Declared {
-                url: Template::new(url.value.clone(), url.location),
-                login: credentials.clone(),
-                authentication: environment.authentication.connect_variables(),
-            },
-            (ConnectProvider::Local, Some(url)) => Address::Given(url.into()),
-            (ConnectProvider::Local | ConnectProvider::Absent, _) => return connection,
-        };
-        let entries = topology.existing_connectors().flat_map(|connector| connector.config.values());
-        let variables = entries.flat_map(|entry| entry.value.value.variables()).map(str::to_owned).collect();
-        connection.with_extension(ConnectSettings {
-            address,
-            root: root.to_owned(),
-            variables,
-            lookup: Arc::new(lookup),
-        })
-    }
-
     /// Sets the Connect cluster at a URL. Its login is in the URL, or in variables such as `TOPOLOGY_CONNECT_PASSWORD`.
     #[must_use]
     pub fn with_connect_at(
@@ -121,6 +89,32 @@ impl Connection {
             _ => lookup(name),
         })
     }
+}
+
+/// Sets the Connect cluster of an environment whose manifest is in the directory `root`.
+///
+/// `local_url` is the URL of the worker that `up` runs, if there is one. `lookup` returns the variables of the login
+/// and of the connectors.
+#[must_use]
+pub fn with_connect(
+    connection: Connection,
+    (topology, environment): (&Topology, &Environment),
+    (root, local_url): (&Path, Option<&str>),
+    lookup: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
+) -> Connection {
+    let connection = connection.with_extension(WrittenConfigs::of(topology));
+    let address = match (&environment.connect.provider, local_url) {
+        (ConnectProvider::External { url, credentials }, _) => Address::Declared {
+            url: Template::new(url.value.clone(), url.location),
+            login: credentials.clone(),
+            authentication: environment.authentication.connect_variables(),
+        },
+        (ConnectProvider::Local, Some(url)) => Address::Given(url.into()),
+        (ConnectProvider::Local | ConnectProvider::Absent, _) => return connection,
+    };
+    let entries = topology.existing_connectors().flat_map(|connector| connector.config.values());
+    let variables = entries.flat_map(|entry| entry.value.value.variables()).map(str::to_owned).collect();
+    connection.with_extension(ConnectSettings { address, root: root.to_owned(), variables, lookup: Arc::new(lookup) })
 }
 
 impl ConnectSettings {

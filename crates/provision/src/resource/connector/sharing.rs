@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use topology::ir::{ConnectorKind, publication, replication_slot};
+use topology::internal::ir::{ConnectorKind, publication, replication_slot};
 
 use super::client::RawConfig;
 use super::diff::problem;

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use topology::Topology;
-use topology::ir::Connector;
+use topology::internal::ir::{Connector, Topology};
 
 use super::model::{ConnectorDefinition, SetConnector};
 

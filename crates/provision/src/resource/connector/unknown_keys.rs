@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use schema::suggest::nearest;
-use topology::ir::Connector;
+use topology::internal::ir::Connector;
 
 use super::model::{ConnectorDefinition, SetConnector};
 use super::plugins::Validation;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::suggest::nearest;
-use topology::ir::{ConfigPart, ConfigText, ConnectorKind};
+use topology::internal::ir::{ConfigPart, ConfigText, ConnectorKind};
 
 use super::client::{ConnectClient, MAX_REQUESTS, RawConfig, is_rebalancing};
 use super::diff::problem;

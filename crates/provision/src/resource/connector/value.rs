@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use pbkdf2::pbkdf2_hmac;
 use sha2::Sha256;
-use topology::ir::{ConfigText, Connector};
+use topology::internal::ir::{ConfigText, Connector};
 
 use super::client::{ConnectClient, RawConfig};
 use super::defaults::is_added;

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use topology::Topology;
-use topology::ir::{ConfigText, Connector};
+use topology::internal::ir::{ConfigText, Connector, Topology};
 
 /// What is shown and stored in place of a secret that the manifest contains. It differs from `<secret>`, an unknown value, so
 /// that `drift` sees a change.

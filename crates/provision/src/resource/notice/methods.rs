@@ -1,6 +1,6 @@
 //! Creates the notices that other crates report, and classifies notices.
 
-use topology::compatibility::internal::StoreChange;
+use topology::internal::compatibility::StoreChange;
 
 use super::Notice;
 use super::connectors::DatabaseWarning;
@@ -47,7 +47,7 @@ impl Notice {
     }
 
     /// Creates a [`Notice::EncodingChanges`].
-    pub fn encoding_changes(topic: &str, side: topology::ir::Side, risk: String) -> Self {
+    pub fn encoding_changes(topic: &str, side: topology::internal::ir::Side, risk: String) -> Self {
         Self::EncodingChanges(ChangedEncoding { topic: topic.to_owned(), side: side.as_str().to_owned(), risk })
     }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
-use topology::access::Acl;
+use topology::internal::access::Acl;
 
 use crate::client::cluster::ownership_log::LogEntry;
 use crate::resource::Claimed;
@@ -121,7 +121,7 @@ pub(crate) fn fingerprint(acl: &Acl) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use topology::access::{Operation, Right};
+    use topology::internal::access::{Operation, Right};
 
     use super::*;
     use crate::resource::ownership::ClaimRecord;

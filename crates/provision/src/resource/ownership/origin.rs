@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use sha2::{Digest as _, Sha256};
-use topology::Topology;
-use topology::ir::{Cluster, Environment};
+use topology::internal::ir::{Cluster, Environment, Topology};
 
 use crate::resource::state::Desired;
 
@@ -35,12 +34,12 @@ impl Origin {
     pub(crate) fn is(&self, id: &str) -> bool {
         self.id == id || self.alias.as_deref() == Some(id)
     }
+}
 
-    /// Adds the declarations of the manifest, for a plan whose desired state omits them: `destroy` and `undo`.
-    #[must_use]
-    pub fn destroying(self, declared: Desired) -> Self {
-        Self { destroyed: Some(Box::new(declared)), ..self }
-    }
+/// Adds the declarations of the manifest, for a plan whose desired state omits them: `destroy` and `undo`.
+#[must_use]
+pub fn destroying(origin: Origin, declared: Desired) -> Origin {
+    Origin { destroyed: Some(Box::new(declared)), ..origin }
 }
 
 /// An environment of a manifest.
@@ -64,28 +63,28 @@ pub struct DesiredEnvironment {
 }
 
 impl DesiredEnvironment {
-    /// Describes one of the environments of a topology.
-    pub fn of(topology: &Topology, environment: &Environment) -> Self {
-        let prefix = environment.overrides.namespace.prefix();
-        let peers = topology.environments.iter().filter(|other| other.overrides.namespace.prefix() == prefix);
-        let others = topology.environments.iter().map(|other| (other.overrides.namespace.prefix(), &other.name));
-        let others = others.filter(|(other, _)| *other != prefix);
-        Self {
-            others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
-            is_partial: environment.overrides.namespace.is_partial()
-                || topology.lacks_subjects(environment)
-                || topology.has_access_by_environment(),
-            has_own_access: topology.has_access_by_environment(),
-            name: environment.name.to_string(),
-            topology: topology.name.value.to_string(),
-            prefix: prefix.to_owned(),
-            may_share: peers.clone().filter(|peer| matches!(peer.cluster, Cluster::External(_))).count() > 1,
-            peers: peers.map(|peer| peer.name.to_string()).collect(),
-        }
-    }
-
     /// Whether the manifest has another environment of this name.
     pub(crate) fn has_other(&self, name: &str) -> bool {
         name != self.name && (self.peers.contains(name) || self.others.iter().any(|(_, other)| other == name))
+    }
+}
+
+/// Describes one of the environments of a topology.
+pub fn desired_environment(topology: &Topology, environment: &Environment) -> DesiredEnvironment {
+    let prefix = environment.overrides.namespace.prefix();
+    let peers = topology.environments.iter().filter(|other| other.overrides.namespace.prefix() == prefix);
+    let others = topology.environments.iter().map(|other| (other.overrides.namespace.prefix(), &other.name));
+    let others = others.filter(|(other, _)| *other != prefix);
+    DesiredEnvironment {
+        others: others.map(|(other, name)| (format!("{other}{}", topology.name.value), name.to_string())).collect(),
+        is_partial: environment.overrides.namespace.is_partial()
+            || environment.lacks_subjects()
+            || topology.has_access_by_environment(),
+        has_own_access: topology.has_access_by_environment(),
+        name: environment.name.to_string(),
+        topology: topology.name.value.to_string(),
+        prefix: prefix.to_owned(),
+        may_share: peers.clone().filter(|peer| matches!(peer.cluster, Cluster::External(_))).count() > 1,
+        peers: peers.map(|peer| peer.name.to_string()).collect(),
     }
 }

@@ -2,7 +2,7 @@
 
 use krafka::admin::{AlterClientQuotasOptions, ClientQuotaAlteration, ClientQuotaEntity};
 use krafka::error::KrafkaError;
-use topology::ir::{Clients, Limit, Trait, Usage};
+use topology::internal::ir::{Clients, Limit, Trait, Usage};
 
 use super::model::{LimitChange, SetQuota};
 use super::observe::ENTITY_TYPES;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use topology::ir::{Clients, Limits, Usage};
+use topology::internal::ir::{Clients, Limits, Usage};
 
 use super::model::{LimitChange, SetQuota};
 use crate::model::reply::Reply;

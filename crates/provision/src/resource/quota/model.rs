@@ -1,9 +1,9 @@
-//! The changes to quotas. Declared and observed quotas are both a [`Quota`](topology::ir::Quota) of the IR.
+//! The changes to quotas. Declared and observed quotas are both a [`Quota`](topology::internal::ir::Quota) of the IR.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use topology::ir::{Clients, Limit, Usage};
+use topology::internal::ir::{Clients, Limit, Usage};
 
 /// A client quota to change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use krafka::admin::{ClientQuotaEntity, ClientQuotaFilter, DescribeClientQuotasOptions};
-use topology::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
+use topology::internal::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::withheld;

@@ -1,6 +1,6 @@
 //! Formats changes to quotas.
 
-use topology::ir::Limit;
+use topology::internal::ir::Limit;
 
 use super::model::SetQuota;
 use crate::resource::step::Step;

@@ -1,6 +1,6 @@
 //! The inverse of a change to a quota.
 
-use topology::ir::{Limit, Usage};
+use topology::internal::ir::{Limit, Usage};
 
 use super::diff::limits_of;
 use super::model::{LimitChange, SetQuota};

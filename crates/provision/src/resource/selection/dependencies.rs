@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::ir::Side;
+use topology::internal::ir::{Side, Topology};
 
 use crate::resource::external::subject_names;
 use crate::resource::state::{Desired, Observed};
@@ -57,7 +56,7 @@ impl Dependencies {
             }
         }
         let external = desired.external.subjects.iter().map(|(name, external)| (name, &external.schema));
-        for (name, declared) in desired.subjects.iter().chain(&desired.extension().earlier_versions).chain(external) {
+        for (name, declared) in desired.subjects.iter().chain(&desired.pinned.earlier_versions).chain(external) {
             self.add(subject(name), declared.references.iter().map(|reference| subject(&reference.subject)));
         }
         for (pin, keys) in &desired.partitioning.pins {

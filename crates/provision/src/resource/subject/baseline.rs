@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::compatibility::Level;
 use serde_json::Value;
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::diff::policy;
 use super::model::{DesiredSubject, ObservedSubject};

@@ -5,14 +5,18 @@
 //! sends no requests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat;
 
 use schema::compatibility::{self, Failure, Level, Older, Policy, Report};
 use schema::{Document, Referenced, Source, Strictness};
-use topology::compatibility::{Declared, Texts, audiences, deployment_order, findings, version_not_compared};
+use topology::Diagnostic;
+use topology::internal::compatibility::{Declared, Texts, audiences, deployment_order, findings, version_not_compared};
+use topology::internal::ir::Topology;
+use topology::internal::{as_configured, denies_any, is_denied, with_levels};
 use topology::source::{FileId, Sources};
-use topology::{Diagnostic, Topology};
 
 use super::model::{DesiredSubject, Earlier, ObservedRegistry, ObservedSubject, Subject};
+use crate::model::problem::Problem;
 use crate::resource::state::{Desired, Observed};
 
 /// Checks the compatibility of each changed schema, by subject. Subjects whose schemas cannot be parsed here are
@@ -29,45 +33,90 @@ pub fn check(desired: &Desired, observed: &Observed) -> BTreeMap<Subject, Report
     reports.collect()
 }
 
-/// Like [`check`], but returns diagnostics for the user's files. The registered versions are added to the sources.
+/// Like [`check`], but returns diagnostics for the user's files, at the levels that the manifest sets. The registered
+/// versions are added to the sources.
 pub fn diagnostics(
     topology: &Topology,
     sources: &mut Sources,
     desired: &Desired,
     registry: &ObservedRegistry,
 ) -> Vec<Diagnostic> {
+    let found = differences(topology, Some(sources), desired, registry);
+    as_configured(topology, found.into_iter().map(|(_, finding)| finding).collect())
+}
+
+/// The order in which services must be deployed for each compatible change, compared with the latest registered version.
+pub fn deployment_orders(topology: &Topology, desired: &Desired, registry: &ObservedRegistry) -> Vec<Diagnostic> {
+    with_levels(topology, orders(topology, desired, registry).into_iter().map(|(_, finding)| finding).collect())
+}
+
+/// A problem for each subject whose change the registry would accept, but has a finding that the manifest denies.
+pub fn denied_schema_changes(topology: &Topology, desired: &Desired, observed: &Observed) -> Vec<Problem> {
+    let Some(registry) = observed.registry.as_ref().filter(|_| denies_any(topology)) else { return Vec::new() };
+    let mut denied: BTreeMap<&Subject, Vec<Diagnostic>> = BTreeMap::new();
+    let found = differences(topology, None, desired, registry).into_iter().chain(orders(topology, desired, registry));
+    for (subject, finding) in found.filter(|(_, finding)| is_denied(topology, finding)) {
+        denied.entry(subject).or_default().push(finding);
+    }
+    let problems = denied.into_iter().filter_map(|(subject, findings)| {
+        let findings = as_configured(topology, findings);
+        let code = findings.first()?.code;
+        Some(Problem {
+            about: format!("subject/{subject}"),
+            what: format!("the schema of subject `{subject}` has a change that the manifest denies"),
+            why: "The registry would accept it, but its lint level is `deny`.".into(),
+            help: format!("correct the schema, or add `allow: {{ {code}: REASON }}` to its entry under `schemas`"),
+            details: findings.iter().map(|finding| format!("{}: {}", finding.code, finding.message)).collect(),
+        })
+    });
+    problems.collect()
+}
+
+/// The findings about each changed subject. They point into its registered versions only if there are `sources` for them.
+fn differences<'d>(
+    topology: &Topology,
+    mut sources: Option<&mut Sources>,
+    desired: &'d Desired,
+    registry: &'d ObservedRegistry,
+) -> Vec<(&'d Subject, Diagnostic)> {
     if with_other_format(desired, registry).next().is_none() && changed(desired, registry).next().is_none() {
         return Vec::new();
     }
     let declared = Declared::of(topology);
     let audiences = audiences(topology);
     let mut found = Vec::new();
+    let mut add = |name: &'d Subject, findings: Vec<Diagnostic>| found.extend(repeat(name).zip(findings));
     for (name, report) in with_other_format(desired, registry) {
         let Some(schema) = declared.get(name.as_str()).and_then(|subject| declared.compared(subject)) else { continue };
         let audience = audiences.get(name.as_str()).cloned().unwrap_or_default();
-        found.extend(findings(&report, Texts { new: &schema.files, old: &[] }, &audience));
+        add(name, findings(&report, Texts { new: &schema.files, old: &[] }, &audience));
     }
     for (name, wanted, seen) in changed(desired, registry) {
         let Some(schema) = declared.get(name.as_str()).and_then(|subject| declared.compared(subject)) else { continue };
         let older = older(wanted, seen, registry);
         let unreadable = older.iter().filter_map(|(version, read)| Some((*version, read.as_ref().err()?)));
-        found.extend(unreadable.map(|(version, why)| version_not_compared(name.as_str(), version, why, &schema.files)));
+        let not_compared =
+            |(version, why): (u32, &String)| version_not_compared(name.as_str(), version, why, &schema.files);
+        add(name, unreadable.map(not_compared).collect());
         let older = readable(older);
         let report = compare(&schema.document, &older, wanted, registry);
         if report.failures.is_empty() && report.warnings.is_empty() {
             continue;
         }
-        let old: Vec<(u32, Vec<FileId>)> =
-            seen.earlier.iter().map(|earlier| (earlier.version, add_sources(sources, name, earlier))).collect();
-        let texts = Texts { new: &schema.files, old: &old };
+        let old: Vec<(u32, Vec<FileId>)> = sources.as_deref_mut().map_or_else(Vec::new, |sources| {
+            seen.earlier.iter().map(|earlier| (earlier.version, add_sources(sources, name, earlier))).collect()
+        });
         let audience = audiences.get(name.as_str()).cloned().unwrap_or_default();
-        found.extend(findings(&report, texts, &audience));
+        add(name, findings(&report, Texts { new: &schema.files, old: &old }, &audience));
     }
     found
 }
 
-/// The order in which services must be deployed for each compatible change, compared with the latest registered version.
-pub fn deployment_orders(topology: &Topology, desired: &Desired, registry: &ObservedRegistry) -> Vec<Diagnostic> {
+fn orders<'d>(
+    topology: &Topology,
+    desired: &'d Desired,
+    registry: &'d ObservedRegistry,
+) -> Vec<(&'d Subject, Diagnostic)> {
     if changed(desired, registry).next().is_none() {
         return Vec::new();
     }
@@ -77,7 +126,7 @@ pub fn deployment_orders(topology: &Topology, desired: &Desired, registry: &Obse
         let latest = registered(same_group(wanted, seen).last()?).ok()?;
         let report = compare(&new.document, &readable(older(wanted, seen, registry)), wanted, registry);
         let audience = audiences.get(name.as_str()).filter(|_| report.is_compatible())?;
-        deployment_order(topology, (&new, &latest), wanted.policy.unwrap_or(registry.policy), audience)
+        Some((name, deployment_order(topology, (&new, &latest), wanted.policy.unwrap_or(registry.policy), audience)?))
     });
     orders.collect()
 }

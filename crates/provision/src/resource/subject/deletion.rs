@@ -9,7 +9,7 @@ use crate::resource::step::{Findings, Step};
 
 /// The state that decides whether subjects can be deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct DeletableSubjects {
+pub struct DeletableSubjects {
     /// The referrers that the registry reports for each subject.
     pub(super) referrers: BTreeMap<String, BTreeSet<Referrer>>,
     /// The referrers of each subject, including soft-deleted ones. Read only for a permanent deletion.
@@ -31,7 +31,7 @@ impl Desired {
     /// Makes the permitted deletions of these subjects permanent, or of all subjects if none is named.
     #[must_use]
     pub fn purging(mut self, subjects: BTreeSet<String>) -> Self {
-        self.extension_mut().purge = Some(subjects);
+        self.purge = Some(subjects);
         self
     }
 }
@@ -58,7 +58,7 @@ type Deleted = BTreeMap<(String, Option<u32>), bool>;
 
 /// Puts each deletion after those of its referrers, and replaces the others by notices. Returns the ids of those.
 pub(crate) fn keep_referenced(observed: &Observed, findings: &mut Findings) -> BTreeSet<String> {
-    let state = &observed.extension().deletable;
+    let state = &observed.deletable;
     let mut waiting: Vec<Step> = findings.steps.extract_if(.., |step| step.deleted_subject().is_some()).collect();
     let mut deleted = Deleted::new();
     loop {

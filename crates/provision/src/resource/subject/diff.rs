@@ -6,7 +6,7 @@ mod earlier;
 use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::model::{
     CompatibilityOrder, ConfigureSubject, DesiredSubject, ObservedRegistry, ObservedSubject, SetCompatibility, SetMode,

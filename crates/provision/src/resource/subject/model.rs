@@ -7,8 +7,7 @@ use std::fmt;
 use schema::Format;
 use schema::compatibility::{Level, Policy};
 use serde::{Deserialize, Serialize};
-use topology::Topology;
-use topology::ir::{self, Metadata, Mode, RuleSet, Settings};
+use topology::internal::ir::{self, Metadata, Mode, RuleSet, Settings, Topology};
 
 use crate::client::registry::wire::Verdict;
 use crate::model::config::Override;

@@ -4,7 +4,7 @@
 //! Otherwise each subject is requested separately. Earlier versions are read only for changed subjects.
 
 mod versions;
-mod declared;
+pub(crate) mod declared;
 mod external;
 mod deletable;
 
@@ -13,7 +13,7 @@ use std::thread;
 use std::time::Duration;
 
 use schema::compatibility::{Level, Policy};
-use topology::ir::{subject_context, subject_relative_to};
+use topology::internal::ir::{subject_context, subject_relative_to};
 
 use self::external::Copies;
 use super::model::{DesiredSubject, ObservedRegistry, ObservedSubject, Registered, Subject};
@@ -86,19 +86,6 @@ impl Client {
         let Some((subject, why)) = withheld else { return Ok(()) };
         let action = format!("describe subject `{subject}`");
         Err(Error::Registry { url: self.url().to_owned(), action, reason: Reason::Authorization(why) })
-    }
-
-    /// Reads the managed and the external subjects of a manifest. Those that this principal may not see are `withheld`.
-    ///
-    /// # Errors
-    ///
-    /// If the registry cannot be reached or refuses a request for another reason than authorization.
-    pub async fn observe_declared(&self, desired: &Desired) -> Result<ObservedRegistry, Error> {
-        let mut observed = self.observe_with(&desired.subjects, &external::copies(desired)).await?;
-        for (subject, seen) in self.primitive_subjects(&desired.external).await? {
-            observed.subjects.entry(subject).or_insert(seen);
-        }
-        Ok(observed)
     }
 
     /// Reads only the global settings. `None` if the registry responds, but withholds them from this principal.
@@ -312,6 +299,19 @@ impl Client {
         }
         Ok(observed)
     }
+}
+
+/// Reads the managed and the external subjects of a manifest. Those that this principal may not see are `withheld`.
+///
+/// # Errors
+///
+/// If the registry cannot be reached or refuses a request for another reason than authorization.
+pub async fn observe_subjects(client: &Client, desired: &Desired) -> Result<ObservedRegistry, Error> {
+    let mut observed = client.observe_with(&desired.subjects, &external::copies(desired)).await?;
+    for (subject, seen) in client.primitive_subjects(&desired.external).await? {
+        observed.subjects.entry(subject).or_insert(seen);
+    }
+    Ok(observed)
 }
 
 fn withheld(why: String) -> ObservedSubject {

@@ -9,8 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 use serde_json::json;
-use topology::Topology;
-use topology::ir::{FlowRole, FlowTopic, Service, Side, Topic};
+use topology::internal::ir::{FlowRole, FlowTopic, Service, Side, Topic, Topology};
 use topology::name::TopicName;
 
 use super::model::{Contract, RegisterSchema, Subject};
@@ -72,7 +71,7 @@ impl Partitioning {
     }
 
     fn add_source(&mut self, topology: &Topology, service: &Service, topic: &Topic, store: &FlowTopic) {
-        if topology.key_version(topic).is_some() || topology.is_unframed(topic, Side::Key) {
+        if topic.key_version().is_some() || topic.is_unframed(Side::Key) {
             return;
         }
         let source = self.sources.entry((service.name.to_string(), topic.name.clone())).or_default();

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use topology::Topology;
-use topology::ir::SubjectVersion;
+use topology::internal::ir::{SubjectVersion, Topology};
 
 use super::model::{DesiredSubject, Subject};
 use crate::resource::state::Desired;
@@ -20,7 +19,7 @@ impl Desired {
             }
         }
         // Earlier versions are registered with a current one, which only the manifest's own plan needs here.
-        let earlier: BTreeSet<Subject> = desired.extension().earlier_versions.keys().map(Subject::unpinned).collect();
+        let earlier: BTreeSet<Subject> = desired.pinned.earlier_versions.keys().map(Subject::unpinned).collect();
         for name in earlier {
             let last = desired.earlier_versions(&name).next_back().map(|(_, wanted)| wanted.clone());
             if let Some(last) = last {
@@ -31,7 +30,7 @@ impl Desired {
     }
 
     pub(crate) fn add_version(&mut self, topology: &Topology, found: &SubjectVersion) {
-        let all = if found.version.is_some() { &mut self.extension_mut().earlier_versions } else { &mut self.subjects };
+        let all = if found.version.is_some() { &mut self.pinned.earlier_versions } else { &mut self.subjects };
         all.insert(Subject::pinned(&found.subject.name, found.version), DesiredSubject::of(topology, found));
     }
 
@@ -41,6 +40,6 @@ impl Desired {
         name: &Subject,
     ) -> impl DoubleEndedIterator<Item = (&'d Subject, &'d DesiredSubject)> + use<'d> {
         let pinned = |version| Subject::pinned(name.as_str(), Some(version));
-        self.extension().earlier_versions.range(pinned(0)..=pinned(u32::MAX))
+        self.pinned.earlier_versions.range(pinned(0)..=pinned(u32::MAX))
     }
 }

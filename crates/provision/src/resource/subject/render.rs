@@ -80,8 +80,11 @@ fn write_contract(text: &mut String, before: Option<&Registered>, contract: &Con
         line(text, 6, format!("{} metadata", paint.change("~")));
     }
     if changed(contract.rules.is_some(), contract.rules.as_ref() == before.and_then(|before| before.rules.as_ref())) {
-        let names =
-            contract.rules.iter().flat_map(topology::ir::RuleSet::rules).filter_map(|rule| rule.name.as_deref());
+        let names = contract
+            .rules
+            .iter()
+            .flat_map(topology::internal::ir::RuleSet::rules)
+            .filter_map(|rule| rule.name.as_deref());
         line(text, 6, format!("{} rules {}", paint.change("~"), names.collect::<Vec<_>>().join(", ")));
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use schema::{Document, Source, Strictness};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::model::{
     CompatibilityOrder, ConfigureSubject, DeleteSubject, DeleteVersion, Earlier, ObservedSubject, RegisterSchema,

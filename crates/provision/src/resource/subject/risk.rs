@@ -1,6 +1,6 @@
 //! Assesses changes to subjects. An incompatible schema is not a risk but a problem; see `diff`.
 
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::model::SetMode;
 use crate::model::risk::Risk;

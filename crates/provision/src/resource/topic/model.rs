@@ -1,11 +1,11 @@
 //! The declared state, the observed state and the changes of topics, and the groups that consume them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
 use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
-use topology::Topology;
-use topology::ir::{FailureTopic, FlowTopic, Service, Side, SubjectNameStrategy, Topic};
+use topology::internal::ir::{FailureTopic, FlowTopic, Replicas, Service, Side, SubjectNameStrategy, Topic, Topology};
 use topology::name::TopicName;
 
 use crate::model::config::{Override, is_implied_before_3_6};
@@ -13,6 +13,10 @@ use crate::model::config::{Override, is_implied_before_3_6};
 /// The replication factor that stands for the cluster's default. It is not Kafka's -1, because earlier releases read
 /// ownership records and runs into unsigned fields.
 pub(crate) const DEFAULT_REPLICAS: u32 = 0;
+
+fn stored_replicas(replicas: Replicas) -> u32 {
+    replicas.count().map_or(DEFAULT_REPLICAS, NonZeroU32::get)
+}
 
 /// Whether a topic with `actual` replicas has the wanted replication factor. The cluster's default accepts any.
 pub(crate) fn has_replicas(actual: u32, wanted: u32) -> bool {
@@ -164,7 +168,7 @@ impl DesiredTopic {
         Self {
             partitions: topic.partitions.get(),
             keeps_partitions: topic.keeps_partitions,
-            replication_factor: topic.replication_factor.get(),
+            replication_factor: stored_replicas(topic.replication_factor),
             config: topic.config.into_iter().collect(),
         }
     }
@@ -173,7 +177,7 @@ impl DesiredTopic {
         Self {
             partitions: topic.partitions.get(),
             keeps_partitions: false,
-            replication_factor: topic.replication_factor.get(),
+            replication_factor: stored_replicas(topic.replication_factor),
             config: topic.config.into_iter().collect(),
         }
     }
@@ -182,7 +186,7 @@ impl DesiredTopic {
         Self {
             partitions: topic.partitions.value.get(),
             keeps_partitions: false,
-            replication_factor: topic.replication_factor.value.get(),
+            replication_factor: stored_replicas(topic.replication_factor.value),
             config: topic.config.iter().map(|(key, value)| (key.clone(), value.value.clone())).collect(),
         }
     }

@@ -11,7 +11,7 @@ use krafka::admin::{AlterUserScramCredentialsOptions, ScramCredentialDeletion, S
 use krafka::error::{ErrorCode, KrafkaError};
 use pbkdf2::pbkdf2_hmac;
 use sha2::{Sha256, Sha512};
-use topology::ir::ScramMechanism;
+use topology::internal::ir::ScramMechanism;
 
 use super::model::SetUser;
 use crate::client::cluster::Cluster;

@@ -3,7 +3,7 @@
 //! A cluster never returns a password. The manifest therefore declares a revision number for it, which is stored in the
 //! ownership record. The password is set again when the two numbers differ.
 
-use topology::ir::ScramMechanism;
+use topology::internal::ir::ScramMechanism;
 
 use super::model::{DesiredUser, SetUser};
 use crate::model::reply::Reply;

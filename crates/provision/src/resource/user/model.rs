@@ -1,7 +1,7 @@
 //! The declared state and the changes of SCRAM users.
 
 use serde::{Deserialize, Serialize};
-use topology::ir::{Credentials, PasswordSource, ScramMechanism, User};
+use topology::internal::ir::{Credentials, PasswordSource, ScramMechanism, User};
 
 /// A user as declared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use krafka::admin::DescribeUserScramCredentialsOptions;
 use krafka::error::KrafkaError;
-use topology::ir::{Credentials, ScramMechanism};
+use topology::internal::ir::{Credentials, ScramMechanism};
 
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::withheld;

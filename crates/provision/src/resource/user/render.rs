@@ -1,6 +1,6 @@
 //! Formats changes to users.
 
-use topology::ir::Credentials;
+use topology::internal::ir::Credentials;
 
 use super::model::SetUser;
 use crate::resource::step::Step;
@@ -24,7 +24,7 @@ pub(crate) fn write(text: &mut String, step: &Step, change: &SetUser, paint: Pai
 }
 
 fn mechanisms_text(credentials: &Credentials) -> String {
-    let describe = |(mechanism, iterations): (&topology::ir::ScramMechanism, &u32)| {
+    let describe = |(mechanism, iterations): (&topology::internal::ir::ScramMechanism, &u32)| {
         format!("{} ({iterations} iterations)", mechanism.as_str())
     };
     credentials.iter().map(describe).collect::<Vec<_>>().join(", ")

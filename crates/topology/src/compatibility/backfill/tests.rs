@@ -29,7 +29,8 @@ processors:
 
 fn describe(target: &str) -> String {
     let read = |_: &str| Err(std::io::Error::other("there are no other files"));
-    let topology = crate::load("topology.yaml", MANIFEST, &read).topology.expect("the manifest is valid");
+    let topology =
+        crate::internal::load::load("topology.yaml", MANIFEST, &read).topology.expect("the manifest is valid");
     let text = BackfillScope::of(&topology, &topology.services[0], &[target]).map(|scope| {
         let stores: Vec<String> = scope.stores().into_iter().map(|(stage, _)| stage).collect();
         format!("{stores:?} {:?} from {:?} {:?}", scope.tables(), scope.sources(), scope.warnings())

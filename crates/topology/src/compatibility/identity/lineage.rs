@@ -11,7 +11,7 @@ use codec::state_identity::{digest, references, tokens};
 
 use super::{Analysis, Renames, function_name, identifier};
 use crate::expression::Expression;
-use crate::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payload, Stage, StageId};
+use crate::internal::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payload, Stage, StageId};
 
 /// The part of a stage's output that an edit must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

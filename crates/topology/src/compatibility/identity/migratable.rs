@@ -9,8 +9,8 @@ use codec::state_identity::{DependencyKind, StateIdentity};
 use schema::avro::{NamedKind, Type};
 
 use super::Analysis;
-use crate::compatibility::derivable::reads_values;
-use crate::ir::{Aggregate, Function, Operation, Outcome, Payload, Results, Stage, StageId};
+use crate::internal::compatibility::derivable::reads_values;
+use crate::internal::ir::{Aggregate, Function, Operation, Outcome, Payload, Results, Stage, StageId};
 
 impl Analysis<'_> {
     /// Completes the identity of a store, which must already have its dependencies.

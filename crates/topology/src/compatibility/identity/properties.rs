@@ -15,11 +15,11 @@ use schema::protobuf::Kind;
 use super::super::state::{described_key, key_properties, stored_values};
 use super::{Analysis, identifier};
 use crate::expression::Expression;
-use crate::ir::{
+use crate::internal::ir::{
     Emit, Join, Operation, Payload, Processor, Results, SchemaKind, Stage, StageId, Topology, WindowShape,
 };
-use crate::rust::json::logical::logical_types;
-use crate::rust::record;
+use crate::internal::rust::json::logical::logical_types;
+use crate::internal::rust::record;
 
 /// The properties that describe how the store of a stage encodes its keys and values.
 pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {

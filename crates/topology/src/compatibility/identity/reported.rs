@@ -10,7 +10,7 @@ use codec::state_identity::{DependencyKind, digest, tokens};
 use schema::avro::{NamedKind, Type};
 
 use super::{Analysis, StateIdentities, properties};
-use crate::ir::{Aggregate, ExpressionRole, FlowRole, Input, Lateness, Operation, Payload, Stage, StageId};
+use crate::internal::ir::{Aggregate, ExpressionRole, FlowRole, Input, Lateness, Operation, Payload, Stage, StageId};
 
 impl Analysis<'_> {
     pub(super) fn add_reported(&self, all: &mut StateIdentities) {

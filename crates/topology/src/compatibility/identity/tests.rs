@@ -9,8 +9,8 @@ mod verdicts;
 use std::io;
 
 use super::*;
-use crate::compatibility::{Promise, STATE_CHANGED, against, edits_with_upgrade};
 use crate::diagnostic::Severity;
+use crate::internal::compatibility::{Promise, STATE_CHANGED, against, edits_with_upgrade};
 
 const MANIFEST: &str = "\
 topology: shop
@@ -73,7 +73,7 @@ fn load(manifest: &str, edit: &dyn Fn(&str) -> String) -> Topology {
         };
         Ok(edit(text).into_bytes())
     };
-    let loaded = crate::load::load("topology.yaml", edit(manifest), &read);
+    let loaded = crate::internal::load::load("topology.yaml", edit(manifest), &read);
     assert!(loaded.is_whole(), "{}\n{:?}", edit(manifest), loaded.diagnostics);
     loaded.topology.expect("the manifest has no errors")
 }

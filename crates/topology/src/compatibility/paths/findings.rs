@@ -4,19 +4,19 @@ use codec::flow_record::{Conflict, FlowRecord};
 
 use super::{PathEdit, path_refusal};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Service, Topology};
+use crate::internal::ir::{Service, Topology};
 use crate::rule::STATE_CHANGED;
 
 /// A conflict of a processor, and the error that reports it.
-pub(in crate::compatibility) struct RefusedFlow<'t> {
-    pub(in crate::compatibility) service: &'t Service,
-    pub(in crate::compatibility) group: String,
-    pub(in crate::compatibility) conflict: Conflict,
-    pub(in crate::compatibility) error: Diagnostic,
+pub(in crate::internal::compatibility) struct RefusedFlow<'t> {
+    pub(in crate::internal::compatibility) service: &'t Service,
+    pub(in crate::internal::compatibility) group: String,
+    pub(in crate::internal::compatibility) conflict: Conflict,
+    pub(in crate::internal::compatibility) error: Diagnostic,
 }
 
 /// The findings for these conflicts with the `earlier` flows.
-pub(in crate::compatibility) fn of(
+pub(in crate::internal::compatibility) fn of(
     topology: &Topology,
     earlier: &[FlowRecord],
     mut refused: Vec<RefusedFlow<'_>>,

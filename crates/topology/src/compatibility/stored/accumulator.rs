@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use codec::state_schema::{self, Accumulator, Definition};
 use schema::avro::{NamedKind, Type};
 
-use crate::ir::{Aggregate, Function, Outcome, Payload, Processor, StageId, StoredAccumulator, Topology};
-use crate::rust::record;
+use crate::internal::ir::{Aggregate, Function, Outcome, Payload, Processor, StageId, StoredAccumulator, Topology};
+use crate::internal::rust::record;
 
 impl Topology {
     /// Describes the accumulator of an aggregation; `None` if no schema change can affect it.

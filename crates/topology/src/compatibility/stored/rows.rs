@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use codec::state_schema::Layout;
 use schema::avro::{NamedKind, Type, TypeId};
 
-use crate::ir::{Gives, Join, Operation, Payload, Processor, StageId, StoredRows, Topology, WindowShape};
+use crate::internal::ir::{Gives, Join, Operation, Payload, Processor, StageId, StoredRows, Topology, WindowShape};
 
 impl Topology {
     /// The contents of a stage's store; `None` if they depend on no schema.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{SHORTER, revert_or_allow};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{InternalKind, Topology, format_duration};
+use crate::internal::ir::{InternalKind, Topology, format_duration};
 use crate::name::TopicName;
 use crate::source::Location;
 

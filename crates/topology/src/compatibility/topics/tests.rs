@@ -1,6 +1,6 @@
 //! Tests of the topic findings from a comparison of two revisions.
 
-use crate::compatibility::{Promise, against};
+use crate::internal::compatibility::{Promise, against};
 use crate::testing::load_section;
 
 const MANIFEST: &str = "\

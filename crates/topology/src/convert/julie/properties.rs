@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::access::{Acl, Resource};
 use crate::convert::draft::Draft;
 use crate::convert::node::{Key, Kind, Node, Section};
+use crate::internal::access::{Acl, Resource};
 use crate::source::FileId;
 
 /// The synthetic key under which [`parse`] nests the properties. No YAML file of JulieOps has this key.

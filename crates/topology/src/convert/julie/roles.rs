@@ -3,11 +3,11 @@
 use super::properties::{CONNECT_CREATES, CONTROL_CENTER_TOPICS, Properties};
 use super::template::render;
 use super::{NO_EQUIVALENT, RBAC, UNKNOWN};
-use crate::access::Operation::{All, Create, Describe, DescribeConfigs, IdempotentWrite, Read, Write};
-use crate::access::Resource::{self, Group, Topic, TransactionalId};
 use crate::convert::acls::{self, Grantee, Rule, Target};
 use crate::convert::draft::Draft;
 use crate::convert::node::{Node, Part, Section};
+use crate::internal::access::Operation::{All, Create, Describe, DescribeConfigs, IdempotentWrite, Read, Write};
+use crate::internal::access::Resource::{self, Group, Topic, TransactionalId};
 
 /// A consumer or producer, whose ACLs are created for each of its topics.
 #[derive(Clone, Debug)]

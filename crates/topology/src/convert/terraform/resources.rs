@@ -5,7 +5,7 @@ use crate::convert::draft::{Declared, DeclaredSubject, Draft, Text};
 use crate::convert::node::{Kind, Node, Section};
 use crate::convert::number::whole;
 use crate::convert::{quotas, subjects};
-use crate::ir::{ScramMechanism, Trait};
+use crate::internal::ir::{ScramMechanism, Trait};
 
 pub(super) const NOT_READ: &str = "only topics, ACLs, users, quotas and schemas of the two Kafka providers are read";
 const CONFIGURES_TERRAFORM: &str = "it configures Terraform itself";

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use super::block::{Block, Point};
 use super::card::health_attribute;
 use super::{Direction, Escaped, MARGIN, centred, labels, line};
-use crate::graph::layers::Layout;
-use crate::graph::text_width::width;
-use crate::graph::{Edge, EdgeKind, EdgeOverlay, Overlay};
+use crate::internal::graph::layers::Layout;
+use crate::internal::graph::text_width::width;
+use crate::internal::graph::{Edge, EdgeKind, EdgeOverlay, Overlay};
 
 const HEAD_LENGTH: i64 = 7;
 /// The distance between the edges at one side of a block.

@@ -2,8 +2,8 @@
 
 use super::card::{Card, DETAIL};
 use super::{Direction, Embedding, Escaped, line};
-use crate::graph::text_width::width;
-use crate::graph::{Group, Node, NodeKind, Overlay};
+use crate::internal::graph::text_width::width;
+use crate::internal::graph::{Group, Node, NodeKind, Overlay};
 
 /// The distance between a box and its cards, and between the cards.
 const PADDING: i64 = 12;

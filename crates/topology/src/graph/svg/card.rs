@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use super::block::Point;
 use super::{Embedding, Escaped, line};
-use crate::graph::text_width::{self, Line, lines};
-use crate::graph::{Health, Mark, Node, NodeKind, NodeOverlay};
+use crate::internal::graph::text_width::{self, Line, lines};
+use crate::internal::graph::{Health, Mark, Node, NodeKind, NodeOverlay};
 
 const NAME: Font =
     Font { size: 14, line_height: 17, attributes: " class=\"name\" font-size=\"14\" font-weight=\"600\"" };
@@ -36,7 +36,7 @@ pub(super) struct Card<'g> {
 }
 
 /// The value of `data-kind`, which selects the colour of a node.
-pub(in crate::graph) fn kind(node: &Node, overlay: &NodeOverlay) -> &'static str {
+pub(in crate::internal::graph) fn kind(node: &Node, overlay: &NodeOverlay) -> &'static str {
     match node.kind {
         NodeKind::Broker | NodeKind::Coordination | NodeKind::Registry | NodeKind::Monitoring => "infrastructure",
         NodeKind::Schema => "schema",

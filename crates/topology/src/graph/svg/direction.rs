@@ -5,7 +5,7 @@
 use super::block::Point;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::graph) enum Direction {
+pub(in crate::internal::graph) enum Direction {
     Right,
     /// For a narrow screen.
     Down,

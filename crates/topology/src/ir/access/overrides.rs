@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Access;
-use crate::ir::{Environment, PasswordSource, Topology};
+use crate::internal::ir::{Environment, PasswordSource, Topology};
 use crate::source::Location;
 
 /// The access of one environment.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct EnvironmentAccess {
     /// Its entries, without the prefix; `None` if the environment does not manage ACLs.
     pub(crate) effective: Option<Access>,
@@ -21,7 +21,7 @@ pub(crate) struct EnvironmentAccess {
 }
 
 /// An entry in an environment for a user or a quota that is also declared outside of it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct AccessOverride {
     /// What it overrides, such as ``user `audit` ``.
     pub(crate) target: String,
@@ -53,8 +53,8 @@ impl Topology {
     }
 
     /// The entries of an environment, without its prefix.
-    pub(crate) fn access_in(&self, environment: &Environment) -> Option<&Access> {
-        match &self.environment_extension(environment).access {
+    pub(crate) fn access_in<'t>(&'t self, environment: &'t Environment) -> Option<&'t Access> {
+        match &environment.overrides.access {
             Some(own) => own.effective.as_ref(),
             None => self.all_access(),
         }

@@ -3,7 +3,7 @@
 //! It does not depend on the schema files, so writing them changes neither the connector nor its records.
 
 use super::{Capture, Expansion, JSON_CONVERTER, is_json_converter, login};
-use crate::ir::{Connector, DatabaseKind, Topology};
+use crate::internal::ir::{Connector, DatabaseKind, Topology};
 
 const COMMON: &[(&str, &str)] = &[
     // Fails if the log no longer has the offset. `when_needed` would lose the deletions in between.

@@ -3,7 +3,7 @@
 //! They inherit nothing from the worker. They log in as the connector's producer does, because that principal has their ACLs.
 
 use super::{Capture, Expansion};
-use crate::ir::{Cluster, ConfigText, Environment, SaslMechanism, SecurityProtocol, Topology};
+use crate::internal::ir::{Cluster, ConfigText, Environment, SaslMechanism, SecurityProtocol, Topology};
 
 impl Capture {
     /// The prefix of the properties of each of those clients.

@@ -3,11 +3,11 @@
 use schema::Document;
 
 use super::{Expansion, JSON_CONVERTER, connect_schema, is_json_converter};
-use crate::ir::{ConfigText, Connector, Payload, Side, Topology, converter_key};
+use crate::internal::ir::{ConfigText, Connector, Payload, Side, Topology, converter_key};
 use crate::source::Spanned;
 
 /// The table in which a sink has one row for each key of its topic.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Mirror {
     pub(crate) table: Spanned<String>,
     /// The column of a key that is not a record.
@@ -82,7 +82,7 @@ impl Topology {
             let Payload::Schema(id) = payload.value else { return None };
             let Document::Json(document) = &*self[id].document else { return None };
             let untyped = |path| format!("`{path}` of topic `{}` has no single type", topic.name);
-            self.is_unframed(topic, side).then(|| connect_schema::of(document, path).map_err(untyped))
+            topic.is_unframed(side).then(|| connect_schema::of(document, path).map_err(untyped))
         });
         let mut contents: Vec<Result<String, String>> = contents.collect::<Option<_>>()?;
         contents.dedup();

@@ -23,7 +23,7 @@ const WIDE: &str = "topic::too-many-partitions";
 #[track_caller]
 fn assert_codes(old: &str, new: &str, expected: &[&str]) {
     assert!(MANIFEST.contains(old), "{old}");
-    let findings = crate::check(&load_section(&MANIFEST.replacen(old, new, 1)));
+    let findings = crate::check::check(&load_section(&MANIFEST.replacen(old, new, 1)));
     let (mut codes, mut expected) = (findings.iter().map(|it| it.code).collect::<Vec<_>>(), expected.to_vec());
     codes.sort_unstable();
     expected.sort_unstable();
@@ -92,7 +92,7 @@ producers: { web: { topics: [a] }, probe: { environments: [dev], topics: [b] } }
 consumers: { log: { topics: [a, c], settings: { level: debug }, on_error: { then: dead_letter } } }
 ";
     let errors = |text: &str| -> Vec<String> {
-        let found = crate::check(&load_section(text)).into_iter();
+        let found = crate::check::check(&load_section(text)).into_iter();
         found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.message).collect()
     };
     assert_eq!(errors(text), [""; 0]);
@@ -118,7 +118,10 @@ consumers: { log: { topics: [later] } }";
     let codes = |unread: &str| -> Vec<&str> {
         let team =
             format!("topics:\n  own: {{ value: string, partitions: 1001 }}\n\tlater: {{ value: string }}\n{unread}");
-        crate::check(&test_project(root, &[("team.yaml", team.as_str())])).iter().map(|found| found.code).collect()
+        crate::check::check(&test_project(root, &[("team.yaml", team.as_str())]))
+            .iter()
+            .map(|found| found.code)
+            .collect()
     };
     assert_eq!(codes("producers: { web: { topics: [wide] } }"), [WIDE, "yaml::syntax"]);
     for unread in [

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{SourceModel, SourceTopic, SourceTopicRole};
-use crate::ir::{Connector, ConnectorKind, Namespace, TopicId, Topology};
+use crate::internal::ir::{Connector, ConnectorKind, Namespace, TopicId, Topology};
 
 impl Topology {
     /// The model of a connector, with the names that its topics have in the selected environment.

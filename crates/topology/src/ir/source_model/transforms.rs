@@ -3,7 +3,7 @@
 use regex_lite::Regex;
 
 use super::{Settings, SourceTopicRole as Role, entries, is_name};
-use crate::ir::Side;
+use crate::internal::ir::Side;
 
 /// The records of a topic, as the converters get them.
 #[derive(Clone, Debug, Default)]

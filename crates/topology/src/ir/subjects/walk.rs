@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{SubjectReference, SubjectVersion, subject_context};
-use crate::ir::{Reference, SchemaId, Side, Subject, Topic, Topology};
+use crate::internal::ir::{Reference, SchemaId, Side, Subject, Topic, Topology};
 use crate::name::SchemaName;
 use crate::source::{FileId, Location};
 
@@ -107,8 +107,7 @@ impl<'t> Walk<'t> {
     fn topics(&mut self, topics: impl Iterator<Item = &'t Topic>, manager: Manager) {
         for topic in topics {
             // Plain JSON needs no subject. A managed topic gets one anyway, so that the registry checks changes.
-            let topology = self.topology;
-            let has_subject = |side: &Side| topic.external.is_none() || !topology.is_unframed(topic, *side);
+            let has_subject = |side: &Side| topic.external.is_none() || !topic.is_unframed(*side);
             for side in [Side::Key, Side::Value].into_iter().filter(has_subject) {
                 for (schema, location) in self.topology.named(topic, side) {
                     let Some(name) = self.topology.subject_name(topic, side, schema) else { continue };
@@ -267,7 +266,7 @@ impl<'t> Index<'t> {
         let has_subject = |id: &SchemaId| topology.declared_subject(*id).is_some();
         let Some(first) = of(reference.file).find(has_subject) else { return of(reference.file).next() };
         let by_name = self.by_name.get_or_init(|| topology.schemas().map(|(id, it)| (&it.name, id)).collect());
-        let listed = of(file).find_map(|id| topology.schema_extension(&topology[id]).references.get(&reference.name));
+        let listed = of(file).find_map(|id| topology[id].references.get(&reference.name));
         listed.and_then(|name| by_name.get(&name.value).copied()).filter(has_subject).or(Some(first))
     }
 }

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use crate::access::{Acl, Need, Operation, Resource};
 use crate::diagnostic::{Diagnostic, Severity};
+use crate::internal::access::{Acl, Need, Operation, Resource};
 use crate::name::TopicName;
 use crate::rule::Rule;
 use crate::source::Spanned;

@@ -2,8 +2,8 @@
 //!
 //! Type names match the generated crate, except where two schemas have the same name.
 
-use crate::ir::{Payload, Processor, SchemaKind, Side, Topology};
-use crate::rust::{RustTypes, checked_types, ident};
+use crate::internal::ir::{Payload, Processor, SchemaKind, Side, Topology};
+use crate::internal::rust::{RustTypes, checked_types, ident};
 
 /// An `impl Aggregate` with empty method bodies.
 pub(super) fn skeleton(topology: &Topology, processor: &Processor, name: &str) -> Option<String> {

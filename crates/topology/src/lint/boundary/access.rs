@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Checker, Effect, Target, written_topics};
-use crate::access::{Need, Operation, Pattern, Resource, Right, needs};
-use crate::ir::{
+use crate::internal::access::{Need, Operation, Pattern, Resource, Right, needs};
+use crate::internal::ir::{
     Access, Action, Cluster, Connector, ConnectorId, Declaration, Environment, FailureRole, Reading, Service,
     ServiceId, ServiceKind, TopicId, Topology, Trait,
 };
@@ -74,7 +74,7 @@ impl Resources {
             let has_outbox = matches!(&service.kind, ServiceKind::Producer(it) if it.outbox.is_some());
             let groups = (service.group().map(ToString::to_string).into_iter())
                 .chain(dead_letters.map(|(topic, _)| format!("{topic}-replay")))
-                .chain(crate::access::savepoint_group(topology, service))
+                .chain(crate::internal::access::savepoint_group(topology, service))
                 .chain(has_outbox.then(|| topology.outbox_name(service)));
             for (resource, name) in topics.chain(groups.map(|name| (Resource::Group, name))) {
                 let target = Target::service(topology, id).part(&format!("{resource} `{name}`"));
@@ -201,7 +201,7 @@ fn hosts(checker: &mut Checker<'_>) {
     for (id, host) in topology.services() {
         for guest in topology.guests(host) {
             let verb = format!("runs {} `{}` in", guest.noun(), guest.name);
-            let location = topology.runs_in(guest).unwrap_or(guest.declared);
+            let location = guest.runs_in().map_or(guest.declared, |host| host.location);
             checker.check(Effect::new(Action::Override, &verb, location), &Target::service(topology, id));
         }
     }

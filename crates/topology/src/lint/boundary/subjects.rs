@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Checker, Effect, Target};
-use crate::ir::{Action, Declaration, SchemaId, Settings, Side, Topology};
+use crate::internal::ir::{Action, Declaration, SchemaId, Settings, Side, Topology};
 use crate::source::{FileId, Location, Spanned};
 
 struct Use {

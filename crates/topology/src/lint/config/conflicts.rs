@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Topic, Topology};
+use crate::internal::ir::{Topic, Topology};
 use crate::lint::subject;
 use crate::rule::Rule;
 use crate::source::Location;

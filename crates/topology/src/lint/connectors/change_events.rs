@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{SHORT_FORM, converters, setting_location};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     ConnectShape, Connector, DatabaseKind, Operation, Payload, Processor, Service, Side, SourceModel, SourceRecords,
     StageId, TopicId, Topology,
 };

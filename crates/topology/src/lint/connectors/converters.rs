@@ -7,7 +7,7 @@ use schema::Format;
 
 use super::schema_content::{self, LOST_PROPERTY, Loss};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Connector, ConnectorKind, Payload, Side, Topic, TopicId, Topology, converter_key};
+use crate::internal::ir::{Connector, ConnectorKind, Payload, Side, Topic, TopicId, Topology, converter_key};
 use crate::rule::Rule;
 
 pub(super) const MISMATCH: Rule = Rule {
@@ -223,7 +223,7 @@ impl<'t> Converter<'t> {
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;
-        if name == "Json" && self.topology.is_unframed(topic, self.side) {
+        if name == "Json" && topic.is_unframed(self.side) {
             return self.json_settings(topic).map(labelled);
         }
         // `ByteArrayConverter` passes the bytes of a record on unchanged.
@@ -244,7 +244,7 @@ impl<'t> Converter<'t> {
             Payload::String => ("org.apache.kafka.connect.storage.StringConverter", &["Json"]),
             Payload::Int => ("org.apache.kafka.connect.converters.IntegerConverter", &[]),
             Payload::Long => ("org.apache.kafka.connect.converters.LongConverter", &[]),
-            _ if self.topology.is_unframed(topic, self.side) => (JSON, &["String"]),
+            _ if topic.is_unframed(self.side) => (JSON, &["String"]),
             Payload::Schema(_) | Payload::OneOf(_) => {
                 let schema = *self.topology.schemas_of(payload).first()?;
                 match self.topology.files.get(&self.topology[schema].source)?.format {

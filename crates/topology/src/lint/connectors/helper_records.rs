@@ -4,7 +4,7 @@
 
 use super::{SHORT_FORM, converters, setting_location};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{ConnectShape, Connector, Side, SourceTopic, SourceTopicRole, Topology};
+use crate::internal::ir::{ConnectShape, Connector, Side, SourceTopic, SourceTopicRole, Topology};
 use crate::rule::Rule;
 
 pub(super) const HELPER_RECORDS: Rule = Rule {

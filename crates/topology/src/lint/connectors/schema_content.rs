@@ -6,9 +6,9 @@
 use serde_json::Value;
 
 use crate::diagnostic::Severity;
-use crate::ir::{Payload, Topic, Topology};
+use crate::internal::ir::{Payload, Topic, Topology};
+use crate::internal::rust::json::{JsonTypes, Kind, Shape};
 use crate::rule::Rule;
-use crate::rust::json::{JsonTypes, Kind, Shape};
 
 pub(super) const LOST_PROPERTY: Rule = Rule {
     code: "connector::lost-property",
@@ -53,7 +53,7 @@ pub(super) struct Loss {
 /// The first loss among the values of a topic. `None` also if `content` is not JSON, such as a reference to a file.
 pub(super) fn loss(topology: &Topology, topic: &Topic, content: &str) -> Option<Loss> {
     let Payload::Schema(schema) = topic.value.value else { return None };
-    let (content, types) = (serde_json::from_str::<Value>(content).ok()?, JsonTypes::new(topology));
+    let (content, types) = (serde_json::from_str::<Value>(content).ok()?, topology.json_types());
     compare(&types, &Shape::Named(types.root_id(schema)?), (&content, "value"), MAX_DEPTH)
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Capture, Cluster, ConfigText, Connector, Mirror, Payload, Service, Side, Topic, Topology, converter_key,
 };
 use crate::rule::Rule;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{ConnectProvider, Connector, Topology, publication, replication_slot};
+use crate::internal::ir::{ConnectProvider, Connector, Topology, publication, replication_slot};
 use crate::rule::Rule;
 use crate::source::Location;
 

@@ -2,7 +2,7 @@
 
 use super::{UNDECLARED_TOPIC, helper_records, setting_location};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Connector, SourceModel, SourceTopic, SourceTopicRole as Role, Topic, TopicId, Topology};
+use crate::internal::ir::{Connector, SourceModel, SourceTopic, SourceTopicRole as Role, Topic, TopicId, Topology};
 use crate::rule::Rule;
 
 pub(super) const IMPLIED_TOPIC: Rule = Rule {

@@ -8,8 +8,8 @@ use super::scope::Types;
 use super::target;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShape};
-use crate::rust::{RustType, record};
+use crate::internal::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShape};
+use crate::internal::rust::{RustType, record};
 use crate::source::{Location, Spanned};
 
 /// One call of an aggregate function, with its argument.

@@ -9,7 +9,7 @@ use schema::avro::Logical;
 use syn::{BinOp, Expr, ExprMethodCall, Lit, UnOp};
 
 use super::scope::{Defined, Scope, Types};
-use crate::rust::RustType;
+use crate::internal::rust::RustType;
 
 /// The inferred type of an expression.
 #[derive(Clone, Debug)]

@@ -7,9 +7,9 @@ use super::rules::{NULL_KEY, RESULT_TYPE};
 use super::scope::Types;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{Payload, Stage};
-use crate::rust::RustType;
-use crate::rust::record::{self, RecordField};
+use crate::internal::ir::{Payload, Stage};
+use crate::internal::rust::RustType;
+use crate::internal::rust::record::{self, RecordField};
 
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {

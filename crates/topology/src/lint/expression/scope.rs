@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::avro::{NamedKind, TypeId};
 
 use crate::case::snake_case;
-use crate::ir::{Payload, RecordContext, Setting, Topology};
-use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
+use crate::internal::ir::{Payload, RecordContext, Setting, Topology};
+use crate::internal::rust::{NullPlace, RustField, RustType, RustTypes, record};
 use crate::source::Location;
 
 /// The types of the events crate, by the paths under which expressions name them.

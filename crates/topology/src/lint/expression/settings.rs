@@ -7,8 +7,8 @@ use super::infer::{Infer, Inferred};
 use super::rules::UNKNOWN_FIELD;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{Setting, SettingKind};
-use crate::rust::RustType;
+use crate::internal::ir::{Setting, SettingKind};
+use crate::internal::rust::RustType;
 
 impl Infer<'_> {
     /// The type of `settings.name`; `None` for a duration or a secret, which `RustType` cannot represent.

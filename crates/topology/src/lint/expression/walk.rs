@@ -13,8 +13,8 @@ use super::scope::{Defined, Scope};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::ir::{RecordContext, Setting};
-use crate::rust::{RustField, RustType};
+use crate::internal::ir::{RecordContext, Setting};
+use crate::internal::rust::{RustField, RustType};
 use crate::source::Location;
 use crate::verbatim::Verbatim;
 
@@ -409,7 +409,7 @@ fn replacement_operand(
             Some((format!("{}.0", number.base10_digits()), true))
         }
         (Inferred::Rust(RustType::Named(id)), Inferred::Rust(RustType::String), syn::Lit::Str(text)) => {
-            let camel = crate::rust::ident::upper_camel_case(&text.value());
+            let camel = crate::internal::rust::ident::upper_camel_case(&text.value());
             let symbols = types.rust.symbols(*id);
             let variant = symbols.iter().find(|symbol| **symbol == camel).map(String::as_str);
             let variant = variant.or_else(|| nearest(&camel, symbols.iter().map(String::as_str)))?;

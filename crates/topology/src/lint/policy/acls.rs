@@ -8,14 +8,13 @@ use std::collections::BTreeSet;
 use super::Violation;
 use super::breach::Breach;
 use super::value::{allows, conditions, key};
-use crate::access::{Acl, Operation, Pattern, Resource, Right, needs};
-use crate::ir::{Constraint, Declaration, Policy, PolicyRules, Property, TopicId, Topology, ValueRule};
+use crate::internal::access::{Acl, Operation, Pattern, Resource, Right, needs};
+use crate::internal::ir::{Constraint, Declaration, Policy, PolicyRules, Property, TopicId, Topology, ValueRule};
 use crate::name::{ServiceName, TopicName};
 use crate::source::Location;
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
-    let extension = topology.policy_extension(policy);
-    let (Some(rules), Some(access)) = (&extension.acls, &topology.access) else { return Vec::new() };
+    let (Some(rules), Some(access)) = (&policy.acls, &topology.access) else { return Vec::new() };
     let needs = needs(&topology.without_prefix());
     let mut known: BTreeSet<(Resource, &str)> =
         needs.iter().map(|need| (need.right.resource, need.right.name.as_str())).collect();
@@ -32,7 +31,7 @@ pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> V
         // The ACLs of a service are not matched against `copies`, because they cover only the service's own internal
         // topics, which it needs.
         let copies = if service.is_none() { copies.as_slice() } else { &[] };
-        if !has_operation(&acl.right, &extension.acl_operations) || !is_selected(rules, &acl, &known, copies) {
+        if !has_operation(&acl.right, &policy.acl_operations) || !is_selected(rules, &acl, &known, copies) {
             continue;
         }
         // A processor deletes only its own savepoint group, which a rule about who may delete does not mean.

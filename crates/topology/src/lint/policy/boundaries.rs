@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{POLICY_VIOLATION, Policies, Violation};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Policy, Topology};
+use crate::internal::ir::{Policy, Topology};
 use crate::lint::boundary::{Crossing, TeamFiles, crossings};
 use crate::source::Location;
 
@@ -21,7 +21,7 @@ impl Policies {
         for crossing in crossings {
             let (mut found, mut is_exempt) = (Vec::new(), false);
             for (index, policy) in topology.policies.iter().enumerate() {
-                let Some(violation) = violation(topology, policy, &crossing) else { continue };
+                let Some(violation) = violation(policy, &crossing) else { continue };
                 match self.unless_exempt((index, policy), violation) {
                     Some(finding) => found.push(finding),
                     // An exemption in a team's own policy does not suppress the warning: a team cannot exempt itself.
@@ -38,9 +38,9 @@ impl Policies {
     }
 }
 
-fn violation(topology: &Topology, policy: &Policy, crossing: &Crossing) -> Option<Violation> {
+fn violation(policy: &Policy, crossing: &Crossing) -> Option<Violation> {
     let applies = policy.environments.as_ref().zip(crossing.environment).is_none_or(|(only, it)| only.contains(&it));
-    let rule = topology.policy_extension(policy).boundaries.filter(|_| applies)?;
+    let rule = policy.boundaries.filter(|_| applies)?;
     let finding = Diagnostic {
         code: POLICY_VIOLATION,
         severity: policy.severity,

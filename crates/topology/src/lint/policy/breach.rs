@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use super::VIOLATION;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, format_duration};
+use crate::internal::ir::{
+    Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, format_duration,
+};
 use crate::source::Location;
 
 /// How a declaration violates a rule.
@@ -71,11 +73,11 @@ impl Breach {
             }
             (Constraint::ReplicationFactor(bounds), Declaration::Topic(id)) => {
                 let count = &topology[id].replication_factor;
-                if topology.known_replicas(&topology[id]).is_none() {
+                let Some(known) = count.value.count() else {
                     let remedy = format!("set `replication_factor` to {}", range(*bounds, number));
                     return breach("leaves `replication_factor` to the cluster".into(), Some(count.location), remedy);
-                }
-                bounded("replication_factor", Some((count.value.get().into(), count.location)), *bounds, number)
+                };
+                bounded("replication_factor", Some((known.get().into(), count.location)), *bounds, number)
             }
             (Constraint::Retention(bounds), Declaration::Topic(id)) => match only_compacted(&topology[id]) {
                 Some(_) if bounds.contains(Bounds::UNLIMITED) => None,

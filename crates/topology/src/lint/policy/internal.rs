@@ -10,7 +10,7 @@ use super::Violation;
 use super::breach::{Breach, number, range, time};
 use super::value::{allows, conditions};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{
+use crate::internal::ir::{
     Bounds, Constraint, Declaration, InternalKind, InternalTopic, Policy, PolicyRules, Property, Service, Topology,
 };
 
@@ -19,7 +19,7 @@ const NOT_ENFORCED: &str = "This is a warning because the policy has no `interna
 
 pub(super) fn violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Violation> {
     let Some(rules) = &policy.topics else { return Vec::new() };
-    let kinds = topology.policy_extension(policy).internal_topics.as_deref();
+    let kinds = policy.internal_topics.as_deref();
     let mut found = Vec::new();
     for constraint in &rules.constraints {
         let checked = match (kinds, retention_bounds(&constraint.value)) {
@@ -95,7 +95,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
             counted("partitions", Some(topic.partitions.get().into()), Bounds { min: None, ..*bounds })?
         }
         Constraint::ReplicationFactor(bounds) => {
-            counted("replication_factor", topic.replication_factor.map(|count| count.get().into()), *bounds)?
+            counted("replication_factor", topic.replication_factor.count().map(|count| count.get().into()), *bounds)?
         }
         Constraint::Config(key, bounds) if is_derived(key) => counted(key, config(topic, key), *bounds)?,
         Constraint::Value(property @ Property::Config(key), rule) if is_derived(key) => {

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::{Violation, all_violations};
-use crate::ir::{Constraint, Declaration, Environment, Policy, Required, TopicId, Topology};
+use crate::internal::ir::{Constraint, Declaration, Environment, Policy, Required, TopicId, Topology};
 use crate::lint::environments::{share_cluster, suffix};
 use crate::lint::shared_access::unconfined;
 

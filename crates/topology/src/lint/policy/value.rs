@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::breach::{Breach, describe};
 use crate::diagnostic::Diagnostic;
 use crate::grammar::word::text_of;
-use crate::ir::{
+use crate::internal::ir::{
     Connector, Declaration, Guarantee, Medium, Policy, Processor, Property, Service, SettingKind, Topic, Topology,
     ValueRule,
 };
@@ -68,7 +68,7 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
         Property::Guarantee if is_stateful => word(text_of(&Guarantee::ExactlyOnce)),
         Property::Guarantee => word(text_of(&service.reading()?.guarantee)),
         Property::Start => word(text_of(&service.reading()?.start)),
-        Property::OnError if service.command().is_none() || topology.has_generated_code(service) => {
+        Property::OnError if service.command().is_none() || service.has_generated_code() => {
             word(text_of(&service.reading()?.on_error.then))
         }
         Property::Store if is_stateful => match &service.processor()?.state {

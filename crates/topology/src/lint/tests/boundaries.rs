@@ -1,8 +1,9 @@
 //! Tests of the boundaries between included files, and of `delegations`.
 
+use crate::internal::load::Loaded;
 use crate::resolve::test_project;
 use crate::testing::{chapters, render};
-use crate::{Diagnostic, Loaded, Severity};
+use crate::{Diagnostic, Severity};
 
 const ROOT: &str = "include: [teams/*/team.yaml]
 environments: { local: { cluster: {} }, prod: { cluster: {} } }
@@ -31,7 +32,7 @@ fn load(root: &str, audit: &str, more: &[(&str, &str)]) -> Loaded {
 
 fn crossings(loaded: &Loaded) -> Vec<Diagnostic> {
     assert!(loaded.is_whole(), "{}", render(&loaded.sources, &loaded.diagnostics));
-    let mut findings = crate::check(loaded);
+    let mut findings = crate::check::check(loaded);
     findings.retain(|finding| ["include::boundary", "policy::violation"].contains(&finding.code));
     findings
 }
@@ -273,7 +274,7 @@ fn a_team_cannot_allow_the_findings_of_another() {
     let codes = |audit: &str, billing: &str| -> Vec<&str> {
         let vague = r#"{"title": "Click", "type": "object", "properties": {"at": {"type": ["string", "integer"]}}}"#;
         let more = [("teams/billing/team.yaml", billing), ("teams/billing/click.json", vague)];
-        crate::check(&load("", audit, &more)).iter().map(|finding| finding.code).collect()
+        crate::check::check(&load("", audit, &more)).iter().map(|finding| finding.code).collect()
     };
     let wide = "topics: { wide: { value: string, partitions: 5000 } }";
     let taking = "include: ../billing/team.yaml\nallow: { topic::too-many-partitions: mine }";
@@ -289,7 +290,7 @@ fn a_team_cannot_allow_the_findings_of_another() {
 fn names_the_file_and_the_boundary_of_each_crossing() {
     let findings = |root: &str, audit: &str| {
         let loaded = load(root, audit, &[]);
-        let mut found = crate::check(&loaded);
+        let mut found = crate::check::check(&loaded);
         found.retain(|finding| !finding.message.contains("`topic::"));
         render(&loaded.sources, &found)
     };

@@ -1,8 +1,10 @@
 //! Tests of connectors: their findings, their derived configuration, and what follows from their topics.
 
-use crate::graph::{connector_impact, data_flow};
+use crate::check::check;
+use crate::internal::access;
+use crate::internal::graph::{connector_impact, data_flow};
+use crate::internal::ir::Topology;
 use crate::testing::{load_section, render};
-use crate::{Topology, access, check, cost};
 
 const TOPICS: &str = "allow: { topic::unused: test, topic::no-consumer: test, topic::no-producer: test }
 schemas: { order: schemas/order.avsc, note: titled.json }
@@ -196,5 +198,5 @@ fn connectors_are_nodes_of_diagrams_and_readers_in_estimates() {
     let (source, _) = topology.connectors().find(|(_, connector)| connector.name.as_str() == "one").unwrap();
     let affected: Vec<String> = connector_impact(&topology, source).nodes().map(|node| node.label[0].clone()).collect();
     assert_eq!(affected, ["lines", "one", "two"]);
-    assert_eq!(cost::Load::of(&topology).topics[0].groups, 1);
+    assert_eq!(topology.cost_load().topics[0].groups, 1);
 }

@@ -1,6 +1,6 @@
 //! Tests of overrides, external topics and policies.
 
-use crate::ir::{Date, Topology};
+use crate::internal::ir::{Date, Topology};
 use crate::testing::{chapters, load_section, render};
 
 const SERVICES: &str = "producers: { web: { topics: [a, b] } }\nconsumers: { log: { topics: [a, b] } }\n";
@@ -8,7 +8,7 @@ const SERVICES: &str = "producers: { web: { topics: [a, b] } }\nconsumers: { log
 /// The findings on 2026-12-26.
 fn findings(text: &str) -> String {
     let loaded = load_section(text);
-    render(&loaded.sources, &crate::check_on(&loaded, Date::of_unix_time(1_798_243_200)))
+    render(&loaded.sources, &crate::check::check_on(&loaded, Date::of_unix_time(1_798_243_200)))
 }
 
 fn messages(text: &str) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! Tests of prefixes, and of declarations that exist only in some environments.
 
-use crate::access;
-use crate::compatibility::{Promise, against};
+use crate::internal::access;
+use crate::internal::compatibility::{Promise, against};
 use crate::testing::load_section;
 
 const SHOP: &str = r#"environments:
@@ -28,7 +28,7 @@ access:
 "#;
 
 fn messages(text: &str) -> Vec<String> {
-    let found = crate::check_on(&load_section(text), None).into_iter();
+    let found = crate::check::check_on(&load_section(text), None).into_iter();
     let own = found.filter(|found| {
         ["environment::", "name::", "reference::", "manifest::"].iter().any(|it| found.code.starts_with(it))
     });
@@ -136,7 +136,7 @@ policies:
     acls: { principal: { not: "User:me" } }
 "#;
     let errors = |text: &str| -> Vec<&str> {
-        let found = crate::check(&load_section(text)).into_iter();
+        let found = crate::check::check(&load_section(text)).into_iter();
         found.filter(|found| found.severity == crate::Severity::Error).map(|found| found.code).collect()
     };
     assert_eq!(errors(text), [""; 0]);

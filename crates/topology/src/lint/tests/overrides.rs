@@ -1,10 +1,10 @@
 //! Tests of access, registry settings and limits that differ by environment, and of `replication_factor: -1`.
 
-use crate::compatibility::{Promise, against};
-use crate::effective::Resolved;
+use crate::internal::compatibility::{Promise, against};
+use crate::internal::ir::Topology;
+use crate::internal::load::Loaded;
 use crate::resolve::test_project;
 use crate::testing::load_section;
-use crate::{Loaded, Topology};
 
 const SHARED: &str = "cluster: { provider: external, bootstrap_servers: 'kafka:9092' }";
 const TOPIC: &str = "topics: { a: { value: string } }\n";
@@ -18,7 +18,7 @@ fn with_dev(keys: &str, rest: &str) -> String {
 /// Asserts that each finding, apart from those about unused topics, has the next text in its message or help.
 #[track_caller]
 fn assert_findings(loaded: &Loaded, expected: &[&str]) {
-    let mut found = crate::check(loaded);
+    let mut found = crate::check::check(loaded);
     found.retain(|finding| !["topic::unused", "topic::no-consumer", "topic::no-producer"].contains(&finding.code));
     let found: Vec<String> = found.iter().map(|it| format!("{} {:?}", it.message, it.help)).collect();
     let matches = found.len() == expected.len() && found.iter().zip(expected).all(|(text, part)| text.contains(part));
@@ -56,7 +56,7 @@ access:
     assert_findings(&loaded, &[]);
     let topology = loaded.topology.as_mut().unwrap();
     topology.select(Some("dev"));
-    let yaml = topology.environments.iter().map(|it| Resolved::of(topology, it, &loaded.sources).to_yaml());
+    let yaml = topology.environments.iter().map(|it| topology.resolved(it, &loaded.sources).to_yaml());
     insta::assert_snapshot!(yaml.collect::<String>());
     assert_eq!(Vec::from_iter(topology.password_files()), ["dev.txt", "prod.txt"]);
 }
@@ -149,7 +149,7 @@ fn comparisons_and_policies_use_the_compatibility_of_each_environment() {
     };
     let [new, old] = ["titled.json", "schemas/order.avsc"].map(|file| load_section(&text(file)).topology.unwrap());
     let mut errors = against(&new, &old, Promise::default(), &mut |file| file);
-    errors.retain(|finding| finding.code == crate::compatibility::FORMAT_CHANGED);
+    errors.retain(|finding| finding.code == crate::internal::compatibility::FORMAT_CHANGED);
     assert!(matches!(&errors[..], [only] if only.message.ends_with("in environment `dev`")), "{errors:?}");
     let policy = "policies: { safe: { reason: r, schemas: { compatibility: [full] } } }";
     expect(&(text("titled.json") + policy), &["violates policy `safe` in environment `prod`"]);

@@ -1,8 +1,8 @@
 //! Tests of the policy rules for values, ACLs and internal topics, and of the retention of internal topics.
 
-use crate::cost::Load;
+use crate::Severity;
+use crate::internal::ir::Topology;
 use crate::testing::{chapters, load_section, render};
-use crate::{Severity, Topology};
 
 const ENVIRONMENTS: &str = "environments: { local: { cluster: {} }, prod: { cluster: {}, PROD } }\n";
 const COUNTER: &str = "topics:
@@ -26,13 +26,13 @@ fn manifest(rules: &str, rest: &str) -> String {
 fn violations(rules: &str, rest: &str) -> Vec<(Severity, String)> {
     let loaded = load_section(&manifest(rules, rest));
     assert!(loaded.is_whole(), "{}", render(&loaded.sources, &loaded.diagnostics));
-    let found = crate::check(&loaded).into_iter().filter(|finding| finding.code.starts_with("policy::"));
+    let found = crate::check::check(&loaded).into_iter().filter(|finding| finding.code.starts_with("policy::"));
     found.map(|finding| (finding.severity, finding.message)).collect()
 }
 
 fn rendered(text: &str) -> String {
     let loaded = load_section(text);
-    render(&loaded.sources, &crate::check(&loaded))
+    render(&loaded.sources, &crate::check::check(&loaded))
 }
 
 fn system(topic: &str, consumer: &str) -> String {
@@ -194,7 +194,7 @@ consumers:
     let found = ["local", "qa", "prod"].map(|name| retention(&topology.with_environment(Some(name))));
     assert_eq!(found, [[1, 1, 3, 3], [2, 2, 3, 3], [1, 1, 7, 40]]);
     let gib_per_hour = [("shop-own-dead-letters".to_owned(), f64::from(1 << 30) / 3600.0)];
-    let stored = Load::of(&topology).measured(&gib_per_hour.into()).stored();
+    let stored = topology.cost_load().measured(&gib_per_hour.into()).stored();
     assert!((stored - 72.0).abs() < 0.001, "{stored}");
 }
 

@@ -1,10 +1,11 @@
 //! Tests of what follows from the model of a source: its topics, findings, ACLs and diagrams.
 
+use crate::check::check;
 use crate::diagnostic::Diagnostic;
-use crate::graph::data_flow;
-use crate::ir::SourceModel;
+use crate::internal::access;
+use crate::internal::graph::data_flow;
+use crate::internal::ir::SourceModel;
 use crate::testing::load_section;
-use crate::{access, check};
 
 const QUIET: &str = "include.schema.changes: false";
 const KEY: &str =

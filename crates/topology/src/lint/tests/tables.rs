@@ -2,12 +2,11 @@
 
 use serde_json::{Value, json};
 
-use crate::compatibility::{Promise, against};
-use crate::ir::{Payload, Side};
+use crate::check::check;
+use crate::internal::compatibility::{Promise, against};
+use crate::internal::ir::{Payload, Side, Topology};
 use crate::resolve::test_project;
-use crate::rust::json::JsonTypes;
 use crate::testing::render;
-use crate::{Topology, check};
 
 const SOURCE: &str = "database: postgresql, tables: [public.orders]";
 const KEY: &str =
@@ -53,12 +52,12 @@ fn schema_files_type_a_topic_and_change_nothing_else() {
     let [untyped, typed] = [&[], FILES].map(|files| selected(&text, files, "local"));
     assert_eq!(untyped.topics[0].value.value, Payload::String);
     let topic = &typed.topics[0];
-    assert!(typed.is_unframed(topic, Side::Key) && typed.is_unframed(topic, Side::Value) && topic.tombstones);
+    assert!(topic.is_unframed(Side::Key) && topic.is_unframed(Side::Value) && topic.tombstones);
     assert_eq!(topic.partitions.value.get(), 6);
     assert_eq!(untyped.connector_config(&untyped.connectors[0]), typed.connector_config(&typed.connectors[0]));
     let changes = against(&typed, &untyped, Promise::default(), &mut |file| file);
     assert!(changes.is_empty(), "{changes:?}");
-    assert!(JsonTypes::new(&typed).definitions().iter().all(|it| it.module.starts_with("public_orders")));
+    assert!(typed.json_types().definitions().iter().all(|it| it.module.starts_with("public_orders")));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::super::unit;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::QUOTA;
-use crate::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
+use crate::internal::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
 use crate::name::UserName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;

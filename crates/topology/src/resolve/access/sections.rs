@@ -17,7 +17,7 @@ use super::{acls, grant, quotas, users};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::ACCESS;
-use crate::ir::{Access, AccessOverride, Clients, EnvironmentAccess, Grant, Quota, TopicId, User};
+use crate::internal::ir::{Access, AccessOverride, Clients, EnvironmentAccess, Grant, Quota, TopicId, User};
 use crate::kafka::acl::Acl;
 use crate::source::{Location, Sources, Spanned};
 
@@ -48,7 +48,7 @@ struct Reader<'r, 's, 't> {
 }
 
 /// Returns the access of all environments together. If they differ, it also returns a copy, and stores the access of
-/// each in its extension. Even an empty section means that ACLs are managed.
+/// each in its overrides. Even an empty section means that ACLs are managed.
 pub(in crate::resolve) fn resolve<'t>(
     environments: &mut Environments<'_, 't>,
     topics: &Declared<'t, TopicId>,
@@ -68,7 +68,7 @@ pub(in crate::resolve) fn resolve<'t>(
         let own = Reader { environments, topics, sources, inherited: Some(inherited) }.read(sections, findings);
         common.report_duplicates(index, findings);
         own.report_duplicates(index, findings);
-        environments.extension_mut(index).access = Some(EnvironmentAccess {
+        environments.overrides_mut(index).access = Some(EnvironmentAccess {
             effective: combined(&[&common, &own], Some(index)),
             sections: sections.iter().map(whole).collect(),
             overrides: own.overrides(&common, index),

@@ -5,7 +5,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::USER;
 use crate::grammar::word::Word as _;
-use crate::ir::{PasswordSource, ScramMechanism, User};
+use crate::internal::ir::{PasswordSource, ScramMechanism, User};
 use crate::source::{Sources, Spanned};
 use crate::syntax::Kind;
 

@@ -5,7 +5,7 @@ use super::super::fields::Fields;
 use super::super::tables::{HELPERS, TableSource};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{
+use crate::internal::ir::{
     Capture, CapturedTable, ConnectorSettings, DatabaseKind, Layer, MavenArtifact, Mirror, Plugin, TopicId,
 };
 use crate::source::Spanned;

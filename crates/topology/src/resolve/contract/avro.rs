@@ -199,7 +199,7 @@ impl Avro {
         });
         // A registry accepts any name for a reference. It matters here only if it is also the subject.
         let with_subject: BTreeSet<FileId> =
-            drafts.iter().filter(|draft| draft.extension.subject.is_some()).map(|draft| draft.source).collect();
+            drafts.iter().filter(|draft| draft.subject.is_some()).map(|draft| draft.source).collect();
         for draft in drafts.iter().filter(|draft| draft.format == Format::Avro && !draft.references.is_empty()) {
             let listed = &texts.files[&draft.source].references;
             for reference in listed.iter().filter(|reference| !with_subject.contains(&reference.file)) {

@@ -12,9 +12,9 @@ use super::draft::{Draft, unknown_type};
 use super::references::Texts;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
-use crate::ir::{Reference, Schema, SchemaKind};
+use crate::internal::ir::{Reference, Schema, SchemaKind};
 use crate::name::SchemaName;
-use crate::source::{FileId, Location};
+use crate::source::{FileId, Location, Spanned};
 
 /// A schema with its references, and their source files.
 struct Linked {
@@ -49,6 +49,9 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         Document::Protobuf(document) => message(&draft, document, findings)?,
         Document::Json(_) => SchemaKind::Json { title: document.record_name() },
     };
+    let references = draft.references.iter().filter_map(|field| {
+        Some((field.key.text().to_owned(), Spanned::new(field.value.text().parse().ok()?, field.location())))
+    });
     Some(Schema {
         name: draft.name,
         declared: draft.key.location,
@@ -59,6 +62,9 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         document_files: linked.files,
         settings: draft.settings,
         doc: draft.doc,
+        owner: draft.owner,
+        subject: draft.subject,
+        references: references.collect(),
     })
 }
 
@@ -126,7 +132,7 @@ fn message(draft: &Draft<'_>, document: &protobuf::Document, findings: &mut Find
             found
         }
     };
-    if found.is_none() && draft.extension.subject.is_none() {
+    if found.is_none() && draft.subject.is_none() {
         findings.push(no_message(&draft.name, draft.file.location));
         return None;
     }

@@ -4,13 +4,14 @@ use schema::Format;
 
 use super::super::fields::{Field, Fields, Shortened, either, name};
 use super::super::tables::ImpliedSchema;
+use super::super::topic::owner;
 use super::file::{self, Files};
 use super::{settings, subject};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::SCHEMA;
 use crate::grammar::word::PAYLOAD_WORDS;
-use crate::ir::{SchemaExtension, Settings};
+use crate::internal::ir::{DeclaredSubject, Settings};
 use crate::name::SchemaName;
 use crate::source::{FileId, Spanned};
 use crate::syntax::{Kind, Value};
@@ -26,7 +27,8 @@ pub(super) struct Draft<'t> {
     /// The entries of `references`, each of which maps a name to a schema.
     pub(super) references: Vec<Field<'t>>,
     pub(super) settings: Settings,
-    pub(super) extension: SchemaExtension,
+    pub(super) subject: Option<DeclaredSubject>,
+    pub(super) owner: Option<Spanned<String>>,
     pub(super) doc: Option<String>,
 }
 
@@ -41,7 +43,8 @@ impl<'t> Draft<'t> {
             record: None,
             references: Vec::new(),
             settings: Settings::default(),
-            extension: SchemaExtension::default(),
+            subject: None,
+            owner: None,
             doc: None,
         }
     }
@@ -86,7 +89,8 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
         draft.record = record(&fields, format, findings);
         draft.references = references(&fields, findings);
         draft.settings = settings::read(&fields, format, findings);
-        draft.extension = subject::read(&fields, &draft.references, findings);
+        draft.subject = subject::read(&fields, findings);
+        draft.owner = fields.get("owner").and_then(|field| owner(&field, findings));
         draft.doc = fields.get("doc").and_then(|field| field.prose(findings));
     }
     Some(draft)

@@ -11,7 +11,7 @@ use super::subject::{check_version, misplaced};
 use super::{Contracts, settings};
 use crate::findings::Findings;
 use crate::grammar::schema::{SCHEMA, SCHEMA_OVERRIDE};
-use crate::ir::{SchemaId, Settings};
+use crate::internal::ir::{SchemaId, Settings};
 use crate::source::Spanned;
 
 /// Records in each environment how its schemas differ. Returns the declared settings of the overridden schemas.
@@ -29,11 +29,11 @@ pub(in crate::resolve) fn resolve<'t>(
             let fields = Fields::of_named(&SCHEMA_OVERRIDE, entry.key, entry.value, findings);
             let Some((id, fields)) = id.zip(fields) else { continue };
             let schema = &contracts.schemas[id.value.index()];
-            if contracts.extensions.get(&schema.name).and_then(|it| it.subject.as_ref()?.version).is_some() {
+            if schema.subject.as_ref().is_some_and(|subject| subject.version.is_some()) {
                 check_version(&fields, findings);
             }
             let own = settings::read(&fields, schema.format(), findings).or(schema.settings.clone());
-            environments.extension_mut(index).schemas.settings.insert(id.value, Spanned::new(own, whole(&entry)));
+            environments.overrides_mut(index).schemas.settings.insert(id.value, Spanned::new(own, whole(&entry)));
             declared.insert(id.value, schema.settings.clone());
         }
     }
@@ -53,7 +53,7 @@ fn exclude_subjects<'t>(contracts: &Contracts<'t>, environments: &mut Environmen
         }
         let Some(id) = contracts.declared.find_or(name.text(), &field, &[], findings) else { continue };
         for index in environments.excluded_by(&field, findings) {
-            environments.extension_mut(index).schemas.absent.insert(id, field.location());
+            environments.overrides_mut(index).schemas.absent.insert(id, field.location());
         }
     }
 }

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schema::Format;
 use schema::avro::Notation;
 use schema::imports::{self, Import};
-use schema::json;
+use schema::{Format, json};
 
 use super::super::declared::Declared;
 use super::super::fields::Shortened;
@@ -14,7 +13,7 @@ use super::file::{self, Files};
 use super::self_reference;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Reference, SchemaFile, pinned_files};
+use crate::internal::ir::{Reference, SchemaFile, pinned_files};
 use crate::source::{FileId, Location};
 
 /// The maximum total number of files that a manifest's schemas may import.
@@ -35,7 +34,7 @@ pub(super) fn link<'t>(
     files: &mut Files<'_, '_>,
     findings: &mut Findings,
 ) -> Texts {
-    let versions = pinned_files(drafts.iter().map(|draft| (draft.source, &draft.extension)));
+    let versions = pinned_files(drafts.iter().map(|draft| (draft.source, draft.subject.as_ref())));
     let mut linker = Linker {
         drafts,
         texts: Texts { files: BTreeMap::new(), incomplete: BTreeSet::new(), versions },
@@ -103,7 +102,7 @@ impl<'t> Linker<'_, 't> {
             }
             let text = &self.texts.files[&draft.source].text;
             // References to declared subjects are registered as listed, so that any existing version can be declared.
-            let is_verbatim = draft.format == Format::Avro || target.extension.subject.is_some();
+            let is_verbatim = draft.format == Format::Avro || target.subject.is_some();
             if !is_verbatim && !imports::of(draft.format, text).iter().any(|found| found.name == name) {
                 findings.push(unused(name, draft, field.key.location()));
                 continue;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::avro::{Schemas, Type, TypeId};
 
 use super::draft::Draft;
-use crate::rust::{ident, is_in_prelude};
+use crate::internal::rust::{ident, is_in_prelude};
 use crate::source::FileId;
 
 /// The `type` that selects a whole array.

@@ -7,7 +7,7 @@ use super::settings::{entries, words};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::{RULE, RULES};
-use crate::ir::{DataRule, RuleSet};
+use crate::internal::ir::{DataRule, RuleSet};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 

@@ -8,7 +8,7 @@ use super::rules;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::METADATA;
-use crate::ir::{Metadata, Settings};
+use crate::internal::ir::{Metadata, Settings};
 use crate::source::Spanned;
 
 pub(super) fn read(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Settings {

@@ -1,27 +1,15 @@
-//! Resolves the keys that make an entry of `schemas` a subject of its own, and its owner.
+//! Resolves the keys that make an entry of `schemas` a subject of its own.
 
 use super::super::fields::{Field, Fields};
-use super::super::topic::owner;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{DeclaredSubject, SchemaExtension, subject_context};
+use crate::internal::ir::{DeclaredSubject, subject_context};
 use crate::source::Spanned;
 
 /// The settings that all versions of a subject share.
 const SETTINGS: [&str; 4] = ["compatibility", "policy", "compatibility_group", "mode"];
 
-pub(super) fn read(fields: &Fields<'_>, references: &[Field<'_>], findings: &mut Findings) -> SchemaExtension {
-    let references = references.iter().filter_map(|field| {
-        Some((field.key.text().to_owned(), Spanned::new(field.value.text().parse().ok()?, field.location())))
-    });
-    SchemaExtension {
-        subject: subject(fields, findings),
-        owner: fields.get("owner").and_then(|field| owner(&field, findings)),
-        references: references.collect(),
-    }
-}
-
-fn subject(fields: &Fields<'_>, findings: &mut Findings) -> Option<DeclaredSubject> {
+pub(super) fn read(fields: &Fields<'_>, findings: &mut Findings) -> Option<DeclaredSubject> {
     let version = fields.get("version").and_then(|field| field.count(i32::MAX.unsigned_abs(), findings));
     let external = fields.get("external").filter(|field| field.flag(findings) == Some(true));
     let is_prefixed = fields.get("prefixed").and_then(|field| field.flag(findings));

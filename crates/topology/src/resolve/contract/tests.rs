@@ -2,7 +2,7 @@
 
 use schema::compatibility::{Level, Policy};
 
-use crate::ir::{Mode, Payload, RuleMode, SchemaKind, Side, SubjectNameStrategy, Topology};
+use crate::internal::ir::{Mode, Payload, RuleMode, SchemaKind, Side, SubjectNameStrategy, Topology};
 use crate::testing::{codes, load_section, section_findings};
 
 fn topology(text: &str) -> Topology {
@@ -64,7 +64,7 @@ fn type_chooses_a_message_too() {
 #[test]
 fn two_versions_of_a_type_are_two_rust_types() {
     let topology = topology("schemas: { work: work.avsc, home: home.avsc }\n");
-    let types = crate::rust::RustTypes::new(&topology.avro);
+    let types = crate::internal::rust::RustTypes::new(&topology.avro);
     let names: Vec<_> = topology.avro.iter().map(|(id, _)| types.path(id).ident.clone()).collect();
     assert_eq!(names, ["Work", "Address", "Home", "Address2"], "the first of the manifest keeps its name");
 }

@@ -9,7 +9,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::{CLUSTER, EMBEDDED, EXTERNAL, KAFKA};
 use crate::grammar::word::Provider;
-use crate::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster};
+use crate::internal::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster};
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
 

@@ -6,7 +6,7 @@ use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse
 use super::registry::external_registry;
 use crate::findings::Findings;
 use crate::grammar::environment::CONNECT;
-use crate::ir::{Cluster, Connect, ConnectProvider, Registry};
+use crate::internal::ir::{Cluster, Connect, ConnectProvider, Registry};
 use crate::source::Spanned;
 
 /// The limit for `workers`, which is far more than a Connect cluster has.

@@ -5,7 +5,7 @@ use super::template;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::TOKEN;
-use crate::ir::{ClientCertificate, ClientCredentials, OidcClient, Registry, TokenSource};
+use crate::internal::ir::{ClientCertificate, ClientCredentials, OidcClient, Registry, TokenSource};
 use crate::secret::{UrlLogin, is_written_secret, literal_text};
 use crate::source::Spanned;
 use crate::syntax::Kind;

@@ -6,7 +6,7 @@ use super::template;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::REGISTRY;
-use crate::ir::{ExternalCluster, Registry, SecurityProtocol};
+use crate::internal::ir::{ExternalCluster, Registry, SecurityProtocol};
 use crate::secret::login::decoded;
 use crate::secret::{UrlLogin, has_password};
 use crate::source::Spanned;

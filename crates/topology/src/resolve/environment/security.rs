@@ -6,7 +6,7 @@ use super::template;
 use crate::findings::Findings;
 use crate::grammar::environment::SECURITY;
 use crate::grammar::word::Mechanism;
-use crate::ir::{Sasl, SaslMechanism, Security, SecurityProtocol, TokenSource};
+use crate::internal::ir::{Sasl, SaslMechanism, Security, SecurityProtocol, TokenSource};
 use crate::source::Spanned;
 
 const SASL: [&str; 6] = ["mechanism", "username", "password", "token", "extensions", "region"];

@@ -15,8 +15,10 @@ use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::grammar::stage::WINDOW;
-use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Payload, Results, TimeZone, Window, WindowShape};
-use crate::rust::record;
+use crate::internal::ir::{
+    Aggregate, Emit, Function, Lateness, Outcome, Payload, Results, TimeZone, Window, WindowShape,
+};
+use crate::internal::rust::record;
 use crate::source::Spanned;
 use crate::syntax::Kind;
 

@@ -11,7 +11,7 @@ use super::super::fields::either;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{Function, Outcome, Ranking};
+use crate::internal::ir::{Function, Outcome, Ranking};
 use crate::source::Location;
 
 const ARGUMENTS: &str = "flow::function-arguments";

@@ -8,7 +8,7 @@ use super::super::service::{MAX_CONCURRENCY, deadline};
 use super::mapping;
 use crate::findings::Findings;
 use crate::grammar::stage::ENRICH;
-use crate::ir::Enrich;
+use crate::internal::ir::Enrich;
 
 /// The default concurrency, which is enough to hide the round-trip time without overloading the called system.
 const CONCURRENCY: NonZeroU32 = NonZeroU32::new(16).expect("it is not 0");

@@ -9,7 +9,7 @@ use super::super::fields::Fields;
 use super::super::service::reading;
 use super::{Project, Scope, functions, mapping, standby, test};
 use crate::findings::Findings;
-use crate::ir::{Operation, Processor, ServiceKind, Sink, Stage, StageId, Topic, TopicId, Upcast};
+use crate::internal::ir::{Operation, Processor, ServiceKind, Sink, Stage, StageId, Topic, TopicId, Upcast};
 use crate::name::ServiceName;
 use crate::source::{Location, Spanned};
 

@@ -13,7 +13,7 @@ use super::super::contract::{Project, file};
 use super::super::fields::Field;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::Functions;
+use crate::internal::ir::Functions;
 use crate::limit;
 use crate::source::Location;
 

@@ -8,7 +8,7 @@ use super::super::time;
 use super::mapping;
 use crate::findings::Findings;
 use crate::grammar::stage::WITHIN;
-use crate::ir::{Join, JoinKind, Within};
+use crate::internal::ir::{Join, JoinKind, Within};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 

@@ -10,8 +10,8 @@ use crate::case::snake_case;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{FieldMapping, Mapping, Operation, Payload, Schema};
-use crate::rust::record::{self, RecordField};
+use crate::internal::ir::{FieldMapping, Mapping, Operation, Payload, Schema};
+use crate::internal::rust::record::{self, RecordField};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 

@@ -8,7 +8,7 @@ use super::Scope;
 use super::stage::Draft;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Operation, Stage, StageId, Topic};
+use crate::internal::ir::{Operation, Stage, StageId, Topic};
 use crate::source::Spanned;
 use crate::syntax::Value;
 

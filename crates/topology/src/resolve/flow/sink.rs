@@ -5,7 +5,7 @@ use super::super::fields::{Field, Fields};
 use super::super::service::list;
 use super::mapping;
 use crate::findings::Findings;
-use crate::ir::{Sink, TopicId};
+use crate::internal::ir::{Sink, TopicId};
 use crate::syntax::Kind;
 
 /// Reads a sink's topic or list of topics. For a list without `choose`, the type of each record selects its topic.

@@ -9,7 +9,7 @@ use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::grammar::stage::STAGE;
-use crate::ir::{FieldMapping, Operation};
+use crate::internal::ir::{FieldMapping, Operation};
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;

@@ -12,7 +12,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::test::{DEAD_LETTER, EXPECTED, GIVEN, REJECTED, TEST, WAIT};
 use crate::grammar::word::Word;
-use crate::ir::{
+use crate::internal::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
     Test, TestPartitions, Then, TopicId,
 };

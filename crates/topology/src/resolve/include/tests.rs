@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use crate::load::{DirectoryEntry, Loaded, ProjectFiles, load_project};
+use crate::internal::load::{DirectoryEntry, Loaded, ProjectFiles, load_project};
 use crate::testing::{chapters, render};
 
 struct InMemory<'f>(BTreeMap<&'f str, &'f str>);
@@ -32,7 +32,7 @@ pub(crate) fn project(manifest: &str, files: &[(&str, &str)]) -> Loaded {
 
 fn findings(manifest: &str, files: &[(&str, &str)]) -> String {
     let loaded = project(manifest, files);
-    render(&loaded.sources, &crate::check(&loaded))
+    render(&loaded.sources, &crate::check::check(&loaded))
 }
 
 fn topics(loaded: &Loaded) -> Vec<&str> {

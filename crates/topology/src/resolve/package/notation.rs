@@ -2,7 +2,7 @@
 
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::Version;
+use crate::internal::ir::Version;
 use crate::name::internal::{JAVA_KEYWORDS, PYTHON_KEYWORDS, PYTHON_MODULES};
 use crate::resolve::fields::{Field, Fields};
 use crate::source::Spanned;

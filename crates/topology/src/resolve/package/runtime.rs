@@ -6,7 +6,7 @@ use super::notation::{GIT_REVISION, GIT_URL, REGISTRY, VERSION};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::package::RUNTIME;
-use crate::ir::{GitRevision, RuntimeDependency, RuntimeSource};
+use crate::internal::ir::{GitRevision, RuntimeDependency, RuntimeSource};
 use crate::resolve::fields::{Field, Fields};
 use crate::secret::has_password;
 use crate::syntax::Kind;

@@ -7,7 +7,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::policy::{PATTERN_WORDS, VALUE_RULE};
 use crate::grammar::word::Cleanup;
-use crate::ir::{Constraint, Guarantee, Medium, Property, Start, Then, ValueRule};
+use crate::internal::ir::{Constraint, Guarantee, Medium, Property, Start, Then, ValueRule};
 use crate::kafka::acl::{Operation, Resource};
 use crate::kafka::topic_config::rejection_reason;
 use crate::syntax::Kind;

@@ -1,7 +1,7 @@
 //! Tests of environments: clusters, registries and variables.
 
 use super::{snapshot, topology};
-use crate::ir::{Cluster, Coordination, Registry, RuntimeSource, SaslMechanism};
+use crate::internal::ir::{Cluster, Coordination, Registry, RuntimeSource, SaslMechanism};
 use crate::testing::{codes, load_section};
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests of `runtime` and `package`, and of which packages a manifest has.
 
 use super::topology;
-use crate::ir::{Language, RuntimeDependency, Version};
+use crate::internal::ir::{Language, RuntimeDependency, Version};
 use crate::testing::{codes, load_section};
 
 #[test]

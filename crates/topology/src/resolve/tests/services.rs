@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{ORDERS, snapshot, topology};
-use crate::ir::{Expected, Language, Payload, Start, Step, Test, Then};
+use crate::internal::ir::{Expected, Language, Payload, Start, Step, Test, Then};
 use crate::testing::{chapters, section_findings};
 
 #[test]
@@ -66,7 +66,9 @@ fn error_handling_adds_retry_and_dead_letter_topics() {
         .services
         .iter()
         .flat_map(|service| topology.failure_topics(service))
-        .map(|topic| format!("{} {}x{} {:?}", topic.name, topic.partitions, topic.replication_factor, topic.config))
+        .map(|topic| {
+            format!("{} {}x{} {:?}", topic.name, topic.partitions, topic.replication_factor.estimate(), topic.config)
+        })
         .collect();
     insta::assert_snapshot!(topics.join("\n"));
 }

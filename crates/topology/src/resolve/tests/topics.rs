@@ -1,7 +1,7 @@
 //! Tests of topics and their schemas.
 
 use super::{snapshot, topology};
-use crate::ir::Payload;
+use crate::internal::ir::Payload;
 use crate::testing::load_section;
 
 #[test]
@@ -27,8 +27,8 @@ fn topic_values_override_defaults() {
         ]
     );
     let [a, b] = &topology.topics[..] else { panic!("two topics") };
-    assert_eq!((a.partitions.value.get(), a.replication_factor.value.get(), a.tombstones), (6, 3, false));
-    assert_eq!((b.partitions.value.get(), b.replication_factor.value.get(), b.tombstones), (3, 1, true));
+    assert_eq!((a.partitions.value.get(), a.replication_factor.value.estimate().get(), a.tombstones), (6, 3, false));
+    assert_eq!((b.partitions.value.get(), b.replication_factor.value.estimate().get(), b.tombstones), (3, 1, true));
     assert_eq!((a.key.value, a.value.value), (Payload::Nothing, Payload::Bytes));
     assert_eq!((b.key.value, b.value.value), (Payload::Long, Payload::Int));
 }

@@ -6,7 +6,7 @@ use super::super::contract::Contracts;
 use super::super::fields::Fields;
 use super::super::tables::ImpliedTopic;
 use crate::findings::Findings;
-use crate::ir::{Payload, SchemaKind, Side, Topic, TopicSettings};
+use crate::internal::ir::{Payload, SchemaKind, Side, Topic, TopicSettings};
 use crate::source::{Location, Spanned};
 
 impl ImpliedTopic<'_> {

@@ -4,22 +4,22 @@ use std::num::NonZeroU32;
 
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Payload, Topic};
+use crate::internal::ir::{Payload, Topic};
 use crate::resolve::fields::Fields;
 use crate::source::Spanned;
 
 /// A registry stores a version as an `int32`.
 const MAX_VERSION: u32 = i32::MAX.unsigned_abs();
 
-/// The topic's name and the version, if `fields` has a valid one.
+/// The version, if `fields` has a valid one.
 pub(in crate::resolve) fn key_version(
     fields: &Fields<'_>,
     topic: &Topic,
     findings: &mut Findings,
-) -> Option<(String, Spanned<NonZeroU32>)> {
+) -> Option<Spanned<NonZeroU32>> {
     let version = fields.get("key_version")?.count(MAX_VERSION, findings)?;
     let label = match topic.key.value {
-        Payload::Schema(_) => return Some((topic.name.to_string(), version)),
+        Payload::Schema(_) => return Some(version),
         Payload::OneOf(_) => "each of these schemas has its own versions",
         _ => "the keys have no schema",
     };

@@ -8,7 +8,7 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::STRATEGIES;
 use crate::grammar::word::{Framing, PAYLOAD_WORDS};
-use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SubjectNameStrategy};
+use crate::internal::ir::{Choice, ChoiceId, Payload, SchemaId, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 

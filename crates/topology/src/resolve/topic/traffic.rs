@@ -5,7 +5,7 @@ use super::super::unit::{self, UnitError};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::TRAFFIC;
-use crate::ir::Traffic;
+use crate::internal::ir::Traffic;
 
 /// Kafka stores the size of a record as an `int32`.
 const MAX_RECORD_BYTES: u32 = i32::MAX.unsigned_abs();

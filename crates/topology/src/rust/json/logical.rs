@@ -9,7 +9,7 @@ use schema::internal::LogicalType;
 use schema::json_schema::Document;
 
 use super::{Definition, Field, Kind, definitions_of};
-use crate::ir::Schema;
+use crate::internal::ir::Schema;
 use crate::source::Location;
 
 /// A wrong use of `x-topology-type`.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::ident::{allocate, snake_case};
 use super::{Definition, DefinitionId, Fallback, Field, Kind, Misuse, Shape};
-use crate::ir::Schema;
+use crate::internal::ir::Schema;
 use crate::source::FileId;
 use schema::internal::{LogicalType, LogicalTypeError};
 use schema::json::{Json, JsonKind, Member};

@@ -30,6 +30,7 @@ pub(super) const CRATE: Layered = Layered {
         &["metrics"],
         &["routes"],
         &["server"],
+        &["facade"],
     ],
     restrictions: &[],
 };

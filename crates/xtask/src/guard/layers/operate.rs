@@ -7,7 +7,7 @@ pub(super) const CRATE: Layered = Layered {
     layers: &[
         &["FORMAT_VERSION", "event", "failure", "text"],
         &["aliases", "files", "git", "instance", "interrupt", "schema_diff"],
-        &["context", "databases", "local", "replicas"],
+        &["context", "databases", "processes", "replicas"],
         &["log", "settings"],
         &["connectors", "dlq", "flow_records", "program", "topic"],
         &["monitor", "pause", "savepoint", "testing"],
@@ -15,7 +15,7 @@ pub(super) const CRATE: Layered = Layered {
         &["plan", "processor", "replay"],
         &["migrate"],
         &["rebuild"],
-        &["internal"],
+        &["facade", "internal"],
     ],
     restrictions: &[Restriction {
         code: "Reader::open(",

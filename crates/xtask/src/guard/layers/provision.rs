@@ -4,7 +4,16 @@ use super::{Layered, Restriction};
 
 pub(super) const CRATE: Layered = Layered {
     source: "crates/provision/src",
-    layers: &[&["text"], &["model"], &["client"], &["resource"], &["engine"], &["monitor", "backup"], &["api"]],
+    layers: &[
+        &["text"],
+        &["model"],
+        &["client"],
+        &["resource"],
+        &["engine"],
+        &["monitor", "backup"],
+        &["facade"],
+        &["api"],
+    ],
     restrictions: &[
         Restriction {
             code: "krafka::",

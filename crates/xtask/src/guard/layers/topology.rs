@@ -27,6 +27,7 @@ pub(super) const CRATE: Layered = Layered {
         // Lint
         &["lint"],
         &["allowance"],
+        &["levels"],
         &["compatibility"],
         &["explain"],
         &["load"],
@@ -36,8 +37,11 @@ pub(super) const CRATE: Layered = Layered {
         &["convert"],
         // Editor
         &["json_schema", "editor"],
-        &["fix"],
-        &["pull"],
+        &["fix", "edit"],
+        &["pull", "upgrade"],
+        // The released API
+        &["facade"],
+        &["shared"],
         // The fixtures of unit tests
         &["testing"],
     ],

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use topology::ir::{Clients, Credentials, Limit, PasswordSource, Quota, ScramMechanism, Trait, Usage};
+use topology::internal::ir::{Clients, Credentials, Limit, PasswordSource, Quota, ScramMechanism, Trait, Usage};
 
 use super::observed;
 use crate::engine::plan::{Plan, plan_with_claims};

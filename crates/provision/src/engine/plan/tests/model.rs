@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 use schema::compatibility::Level;
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::{observed, registered, replicas, subject};
 use crate::engine::plan::{Plan, plan, plan_with_claims};

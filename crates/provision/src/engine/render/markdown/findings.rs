@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use topology::compatibility::ROLL_OUT;
+use topology::internal::compatibility::ROLL_OUT;
 use topology::name::{EnvironmentName, TopologyName};
 use topology::source::Sources;
 use topology::{Diagnostic, Severity};

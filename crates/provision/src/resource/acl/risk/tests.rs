@@ -1,6 +1,6 @@
 //! Tests the risks of ACL changes.
 
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 use topology::platform::Platform;
 
 use super::AclTransition;
@@ -18,7 +18,7 @@ fn acl(user: &str, operation: Operation, topic: &str) -> Acl {
 }
 
 fn authorizer(may_allow_everyone: bool) -> ObservedAuthorizer {
-    ObservedAuthorizer { principal: Some("User:ci".to_owned()), may_allow_everyone, ..ObservedAuthorizer::default() }
+    ObservedAuthorizer { principal: Some("User:ci".to_owned()), may_allow_everyone }
 }
 
 /// The risks of creating the first of `new` on a cluster that allows everyone by default.

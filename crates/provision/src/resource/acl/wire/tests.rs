@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use krafka::error::KrafkaError;
-use topology::access::{Acl, Operation, Pattern, Resource, Right};
+use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 
 use super::{decode_created, decode_deleted, decode_described, describe_one, encode_acls};
 

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::Topology;
-use topology::ir::Connector;
+use topology::internal::ir::{Connector, Topology};
 
 use super::deletion::RowDeletion;
 use super::model::{CaptureTopics, SnapshotFailure, TableSnapshot};

@@ -5,7 +5,7 @@
 //! never keep one from starting.
 
 use database::internal::SlotState;
-use topology::ir::DatabaseKind;
+use topology::internal::ir::DatabaseKind;
 
 use super::model::SnapshotFailure;
 use super::record::RequestedTable;

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use topology::Topology;
-use topology::ir::{ConfigText, Connector};
+use topology::internal::ir::{ConfigText, Connector, Topology};
 
 use crate::model::error::Error;
 use crate::resource::connector::model::ConnectorDefinition;

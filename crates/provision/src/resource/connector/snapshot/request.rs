@@ -9,7 +9,7 @@ use std::time::Duration;
 use database::internal::{Catalog, SlotState};
 use krafka::Record;
 use serde_json::json;
-use topology::ir::ConfigText;
+use topology::internal::ir::ConfigText;
 
 use super::model::{CaptureTopics, SnapshotFailure, SourceConfig};
 use super::record::{

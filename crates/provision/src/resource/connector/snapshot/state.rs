@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use database::internal::{Catalog, SlotState};
 use serde::{Deserialize, Serialize};
-use topology::Topology;
+use topology::internal::ir::Topology;
 
 use super::model::{CaptureTopics, StaleTables};
 use super::record::{self, STORE, SourceRecord, Suspension, TableIdentity};

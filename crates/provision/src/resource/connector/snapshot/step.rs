@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::ir::{ConfigText, ConnectorKind, DatabaseKind};
+use topology::internal::ir::{ConfigText, ConnectorKind, DatabaseKind};
 
 use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig, StaleTables};
 use super::record::{self, STORE};

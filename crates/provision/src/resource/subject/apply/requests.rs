@@ -1,7 +1,7 @@
 //! Builds the registry request for each change to a subject.
 
 use serde_json::{Map, Value};
-use topology::ir::{Mode, subject_relative_to};
+use topology::internal::ir::{Mode, subject_relative_to};
 
 use super::{SubjectResponse, Versions};
 use crate::client::registry::Client;

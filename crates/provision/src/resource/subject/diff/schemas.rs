@@ -1,7 +1,7 @@
 //! Compares the schema of a subject, and checks whether a changed schema can be registered.
 
 use schema::compatibility::{self, Direction, Failure, Level, Report};
-use topology::ir::Mode;
+use topology::internal::ir::Mode;
 
 use super::earlier;
 use crate::model::problem::Problem;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
-use topology::ir::subject_relative_to;
+use topology::internal::ir::subject_relative_to;
 
 use super::{GlobalSettings, SubjectQuery};
 use crate::client::registry::Client;
@@ -19,11 +19,6 @@ impl Client {
         subject: &str,
     ) -> Result<Option<SchemaVersion>, Refusal> {
         self.declared_once(&|name| subjects.get(name), &Subject(subject.into()), &mut BTreeMap::new())
-    }
-
-    /// Like [`Client::declared`], and also finds external subjects and follows pinned references.
-    pub fn declared_in(&self, desired: &Desired, subject: &str) -> Result<Option<SchemaVersion>, Refusal> {
-        self.declared_once(&|name| desired.schema(name), &Subject(subject.into()), &mut BTreeMap::new())
     }
 
     /// `known` caches earlier results, because many schemas can share a reference.
@@ -66,4 +61,9 @@ impl Client {
         known.extend(found.clone().map(|version| (subject.clone(), version)));
         Ok(found)
     }
+}
+
+/// Like [`Client::declared`], and also finds external subjects and follows pinned references.
+pub fn declared_version(client: &Client, desired: &Desired, subject: &str) -> Result<Option<SchemaVersion>, Refusal> {
+    client.declared_once(&|name| desired.schema(name), &Subject(subject.into()), &mut BTreeMap::new())
 }

@@ -21,7 +21,7 @@ pub(super) enum NeededVersions {
 }
 
 pub(super) fn copies(desired: &Desired) -> Copies<'_> {
-    let earlier = desired.extension().earlier_versions.iter();
+    let earlier = desired.pinned.earlier_versions.iter();
     let external = desired.external.subjects.iter().map(|(name, subject)| {
         (name, (&subject.schema, if subject.is_read { NeededVersions::All } else { NeededVersions::Declared }))
     });

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schema::compatibility::{Level, Policy};
 use schema::{Document, Referenced, Source, Strictness};
-use topology::ir::{Metadata, RuleSet, subject_context};
+use topology::internal::ir::{Metadata, RuleSet, subject_context};
 
 use super::{SubjectQuery, registered, request, typed};
 use crate::client::registry::Client;

@@ -14,8 +14,8 @@ use super::not_null;
 use crate::case::snake_case;
 use crate::expression::Expression;
 use crate::expression::paths::{Role, paths};
-use crate::ir::{Payload, SchemaKind, Topology};
-use crate::rust::{RustType, record};
+use crate::internal::ir::{Payload, SchemaKind, Topology};
+use crate::internal::rust::{RustType, record};
 
 /// A row, or one of its fields.
 #[derive(Clone)]

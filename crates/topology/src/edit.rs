@@ -1,7 +1,7 @@
 //! Sets one value in a YAML file, and preserves its comments and the layout of everything else.
 
-use crate::editor::index::entry;
 use crate::findings::Findings;
+use crate::internal::editor::index::entry;
 use crate::source::Sources;
 use crate::syntax::{self, Entries, Kind, Value};
 use crate::yaml::{Style, Yaml};
@@ -9,7 +9,7 @@ use crate::yaml::{Style, Yaml};
 /// The YAML with `new` at a path of keys, which are created as needed. `None` if an anchor may share the place.
 ///
 /// A scalar on the way is the short form of a schema, and becomes its `file`.
-pub(super) fn set(text: &str, path: &[&str], new: Yaml) -> Option<String> {
+pub(crate) fn set(text: &str, path: &[&str], new: Yaml) -> Option<String> {
     let tree = syntax::parse(Sources::default().add("", ""), text, &mut Findings::new());
     let mut mapping = tree.root()?;
     for (depth, name) in path.iter().enumerate() {
@@ -56,7 +56,9 @@ fn replace(text: &str, key: Value<'_>, old: Value<'_>, new: &Yaml) -> Option<Str
         let at = if line.starts_with('#') { 0 } else { line.find(" #")? + 1 };
         Some(format!("{indentation}{}{}", &line[at..], newline(text)))
     });
-    Some(format!("{before}{}{line} {}{}", comments.collect::<String>(), new.flow(Style::Manifest), &text[to..]))
+    let is_spaces = |gap: &&str| !gap.is_empty() && gap.bytes().all(|byte| byte == b' ');
+    let gap = text.get(from..start(old)).filter(is_spaces).filter(|_| to > from).unwrap_or(" ");
+    Some(format!("{before}{}{line}{gap}{}{}", comments.collect::<String>(), new.flow(Style::Manifest), &text[to..]))
 }
 
 fn append_flow(text: &str, mapping: Value<'_>, entries: Entries<'_>, (key, value): (String, Yaml)) -> String {
@@ -105,6 +107,7 @@ mod tests {
         for (before, after) in [
             ("x: 1 # c\n", "x: 1 # c\n\na:\n  b: v\n"),
             ("a: # c\nx: 1\n", "a: { b: v } # c\nx: 1\n"),
+            ("a:\n  b:   x  # c\n", "a:\n  b:   v  # c\n"),
             ("a: {}", "a: { b: v }"),
             ("a: { x: 'y', } # c\n", "a: { x: 'y', b: v, } # c\n"),
             ("a: f.avsc # c\n", "a: { file: f.avsc, b: v } # c\n"),

@@ -8,8 +8,7 @@ use launch::folder::Project as StateFolder;
 use launch::proc::identity::Identity;
 use launch::state::{Phase, State};
 use launch::supervisor::{self, Action, Changes};
-use topology::Topology;
-use topology::ir::{Environment, EnvironmentSetting, Namespace, Service};
+use topology::internal::ir::{Environment, EnvironmentSetting, Namespace, Service, Topology};
 
 use crate::event::{Event, Observer};
 use crate::failure::Failure;

@@ -1,0 +1,47 @@
+//! The versions of the manifest, and the defaults in which they differ.
+//!
+//! A version only selects defaults, and each of them has a key. So `resolve` replaces the version with explicit values,
+//! and `upgrade` preserves the meaning of a manifest by writing down the defaults that it relied on.
+
+use schema::Format;
+
+use super::word::Word;
+use crate::internal::ir::Topology;
+
+/// The `version` of a manifest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ManifestVersion(pub(crate) u32);
+
+impl ManifestVersion {
+    pub(crate) const NEWEST: Self = Self(2);
+}
+
+impl Word for ManifestVersion {
+    const NOUN: &'static str = "a manifest version";
+    const WORDS: &'static [(&'static str, Self)] = &[("1", Self(1)), ("2", Self(2))];
+}
+
+/// A default that a version has changed.
+#[derive(Debug)]
+pub(crate) struct ChangedDefault {
+    /// The keys that lead to the value, from the root of the manifest.
+    pub(crate) path: &'static [&'static str],
+    /// The first version with the new default.
+    pub(crate) since: ManifestVersion,
+    pub(crate) old: &'static str,
+    pub(crate) new: &'static str,
+    /// Whether a topology has anything that the default can affect.
+    pub(crate) affects: fn(&Topology) -> bool,
+}
+
+/// Every changed default. The manifest reference has the same table.
+pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
+    denied_for_protobuf(&["lints", "FIELD_NUMBER_CHANGED"]),
+    denied_for_protobuf(&["lints", "ENUM_VALUE_NUMBER_CHANGED"]),
+    denied_for_protobuf(&["lints", "RESERVED_NUMBER_USED"]),
+];
+
+const fn denied_for_protobuf(path: &'static [&'static str]) -> ChangedDefault {
+    let affects = |topology: &Topology| topology.schemas.iter().any(|it| it.document.format() == Format::Protobuf);
+    ChangedDefault { path, since: ManifestVersion(2), old: "warn", new: "deny", affects }
+}
