@@ -57,8 +57,10 @@ pub mod observed {
 /// The ownership records of a cluster, which say which manifest created or adopted each resource.
 pub mod claims {
     pub use crate::client::cluster::ownership_log::CLAIMS_TOPIC;
+    #[cfg(not(without_facade))]
+    pub use crate::facade::claims::{ClaimLog, Claims};
     pub use crate::resource::ownership::external::ExternalUse;
-    pub use crate::resource::ownership::{Claim, ClaimLog, Claimant, Claims, Deletion};
+    pub use crate::resource::ownership::{Claim, Claimant, Deletion};
     pub use crate::resource::topic::model::{TopicReader, TopicUse};
     pub use crate::resource::{Applied, Claimed};
 }
@@ -87,17 +89,19 @@ pub mod registry {
 
 /// A blocking client for the REST API of Kafka Connect.
 pub mod connect {
+    #[cfg(not(without_facade))]
+    pub use crate::facade::reads::owner;
     pub use crate::resource::connector::client::ConnectClient;
-    pub use crate::resource::connector::observe::owner;
     pub use crate::resource::connector::risk::reset_risk;
     pub use crate::resource::connector::status::{ConnectorOffset, ConnectorState, ConnectorStatus, InstanceStatus};
 }
 
 /// Reads the current state of the cluster and the registry in bulk.
+#[cfg(not(without_facade))]
 pub mod observe {
-    pub use crate::engine::observe::ownership_records;
-    #[cfg(not(without_facade))]
-    pub use crate::facade::reads::{everything, observe, observe_run, observe_with_claims, placement, replicas};
+    pub use crate::facade::reads::{
+        everything, observe, observe_run, observe_with_claims, ownership_records, placement, replicas,
+    };
 }
 
 /// Checks declared schemas for compatibility with the registered versions, without sending requests.
@@ -239,7 +243,9 @@ pub mod internal {
     pub use crate::engine::drift::accept::accept;
     pub use crate::engine::drift::drift;
     pub use crate::engine::observe::run::observe_run;
-    pub use crate::engine::observe::{everything, for_one_plan, observe, observe_with_claims, placement, replicas};
+    pub use crate::engine::observe::{
+        everything, for_one_plan, observe, observe_with_claims, ownership_records, placement, replicas,
+    };
     pub use crate::engine::ownership::handover::{adopt, release, release_external};
     pub use crate::engine::plan::replicas::{cancel, elect, reassign};
     pub use crate::engine::plan::stakes::unreviewed_losses;
@@ -248,6 +254,7 @@ pub mod internal {
     pub use crate::engine::undo::undo;
     #[cfg(not(without_facade))]
     pub use crate::facade::state::bridge;
+    pub use crate::model::packing::SharedMap;
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};
     pub use crate::monitor::doctor::diagnose;
     pub use crate::monitor::lag::subscription::subscriptions;
@@ -256,7 +263,7 @@ pub mod internal {
     pub use crate::resource::acl::model::ObservedAuthorizer;
     pub use crate::resource::connector::catalog::{Catalogs, read_catalogs, take_observed_catalogs};
     pub use crate::resource::connector::model::ConnectorRules;
-    pub use crate::resource::connector::observe::connector_statuses;
+    pub use crate::resource::connector::observe::{connector_statuses, owner};
     pub use crate::resource::connector::risk::{LOST_DELETIONS, SERVER_LOCK, captures_changes, locks_server};
     pub use crate::resource::connector::settings::with_connect;
     pub use crate::resource::connector::snapshot::completion::{SnapshotScope, take_snapshot};
@@ -266,6 +273,7 @@ pub mod internal {
     pub use crate::resource::connector::snapshot::state::{stale_tables, store_fingerprints};
     pub use crate::resource::notice::methods::{backfill_available, database_notice, path_changed, store_changed};
     pub use crate::resource::ownership::origin::{desired_environment, destroying};
+    pub use crate::resource::ownership::{ClaimLog, Claims};
     pub use crate::resource::selection::Selection;
     pub use crate::resource::selection::selector::Selector;
     pub use crate::resource::state::{Desired, Observed};

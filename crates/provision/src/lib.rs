@@ -27,7 +27,6 @@ mod facade;
 mod api;
 
 pub use api::apply::{Event, Parallelism, Report, apply, apply_as, apply_in_turn, validate};
-pub use api::claims::Claims;
 pub use api::connection::{Connection, Timeouts};
 pub use api::drift::Drift;
 pub use api::error::Error;

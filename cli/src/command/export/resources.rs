@@ -10,11 +10,11 @@ use topology::internal::ir::{Cluster, Environment, Topic, Topology};
 /// The topics and subjects that `apply` would create.
 pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
     let Desired { topics, subjects, partitioning, external, .. } = Desired::for_environment(topology, environment);
-    let topics = topics.into_iter().map(|(name, topic)| TopicSpec {
+    let topics = topics.iter().map(|(name, topic)| TopicSpec {
         name: name.to_string(),
         partitions: topic.partitions,
         replication_factor: topic.replication_factor,
-        config: topic.config,
+        config: topic.config.clone(),
     });
     // Without the ownership records, a type that external topics use too counts as another team's.
     let subjects = subjects.iter().filter(|(name, _)| !external.subjects.contains_key(*name));

@@ -44,8 +44,8 @@ impl<'c> OwnedConnector<'c> {
             return Ok(None);
         }
         let owner = interrupt::block_on(async {
-            let claims = provision::observe::ownership_records(&context.connection).await?;
-            Ok(provision::connect::owner(&context.connection, name, claims).await?)
+            let claims = provision::internal::ownership_records(&context.connection).await?;
+            Ok(provision::internal::owner(&context.connection, name, claims).await?)
         })?;
         match owner {
             Some(owner) if owner == manifest => Ok(Some(Self { declared, client })),

@@ -31,7 +31,9 @@ pub(super) fn aligned<'d>(
                 problems.push(mismatch(service, widest, narrowest));
             }
             for topic in own().filter(|topic| count(topic).is_none() && topic.partitions.get() != narrowest.1) {
-                aligned.to_mut().topics.entry(topic.name.clone()).and_modify(|new| new.partitions = narrowest.1);
+                if let Some(new) = aligned.to_mut().topics.get_mut(&topic.name) {
+                    new.partitions = narrowest.1;
+                }
             }
         }
     }

@@ -24,7 +24,7 @@ pub async fn applications(connection: &Connection) -> Result<BTreeSet<String>, E
     let cluster = Cluster::connect(connection).await?;
     let mut names = cluster.group_names().await?;
     if let ClaimLog::Told(claims) = cluster.claims("").await?.log {
-        names.extend(claims.into_values().map(|claim| claim.manifest));
+        names.extend(claims.values().map(|claim| claim.manifest.clone()));
     }
     Ok(names)
 }

@@ -18,11 +18,12 @@ mod protection;
 mod repairs;
 mod store;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use topology::internal::access::Acl;
 
 use self::lineage::Lineage;
+use crate::model::packing::SharedMap;
 use crate::model::problem::Problem;
 use crate::resource::Claimed;
 use crate::resource::acl::model::ObservedAccess;
@@ -40,7 +41,7 @@ pub(super) struct Ownership<'a> {
     pub(crate) observed: &'a Observed,
     pub(crate) claims: &'a Claims,
     pub(crate) claimant: &'a Claimant,
-    pub(crate) records: &'a BTreeMap<Claimed, Claim>,
+    pub(crate) records: &'a SharedMap<Claimed, Claim>,
     pub(super) lineage: Lineage,
 }
 

@@ -7,12 +7,12 @@ use topology::internal::bridge::model;
 use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
+use super::claims::Claims;
 use super::state::{Desired, Observed};
 use crate::engine::ownership::handover::Adoption;
 use crate::engine::plan::Plan;
 use crate::model::problem::Problem;
 use crate::resource::notice::Notice;
-use crate::resource::ownership::Claims;
 use crate::resource::run::Run;
 use crate::resource::subject::model::{ObservedRegistry, Subject};
 use crate::{engine, resource};
@@ -24,17 +24,17 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
 
 /// Computes the steps from `observed` to `desired`, taking ownership into account.
 pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
-    engine::plan::plan_with_claims(&desired.to_model(), &observed.to_model(), claims)
+    engine::plan::plan_with_claims(&desired.to_model(), &observed.to_model(), &claims.to_model())
 }
 
 /// Plans the adoption of declared resources that already exist.
 pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: &Adoption) -> Plan {
-    engine::ownership::handover::adopt(&desired.to_model(), &observed.to_model(), claims, adoption)
+    engine::ownership::handover::adopt(&desired.to_model(), &observed.to_model(), &claims.to_model(), adoption)
 }
 
 /// Plans the release of the named resources, or of all that this manifest owns if `names` is empty.
 pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &BTreeSet<String>) -> Plan {
-    engine::ownership::handover::release(&desired.to_model(), &observed.to_model(), claims, names)
+    engine::ownership::handover::release(&desired.to_model(), &observed.to_model(), &claims.to_model(), names)
 }
 
 /// Plans to delete the external-use records of `manifest` for the topics in `names`, or for all topics if `names` is
@@ -44,12 +44,16 @@ pub fn release_external(
     manifest: &str,
     names: &BTreeSet<String>,
 ) -> Plan {
-    engine::ownership::handover::release_external((&desired.to_model(), &observed.to_model(), claims), manifest, names)
+    engine::ownership::handover::release_external(
+        (&desired.to_model(), &observed.to_model(), &claims.to_model()),
+        manifest,
+        names,
+    )
 }
 
 /// Plans the steps that revert a run.
 pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
-    engine::undo::undo(run, &desired.to_model(), &observed.to_model(), claims)
+    engine::undo::undo(run, &desired.to_model(), &observed.to_model(), &claims.to_model())
 }
 
 /// Plans an even distribution of the replicas of these topics, or of all topics if `topics` is empty.

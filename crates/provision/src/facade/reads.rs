@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use topology::name::TopicName;
 
+use super::claims::Claims;
 use super::state::{Desired, Observed};
 use crate::client::connection::Connection;
 use crate::engine::drift::Drift;
 use crate::engine::drift::accept::Acceptance;
 use crate::model::check::Check;
 use crate::model::error::Error;
-use crate::resource::ownership::Claims;
 use crate::resource::run::Run;
 use crate::{engine, monitor, resource};
 
@@ -23,7 +23,7 @@ pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Obser
 pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
     Box::pin(engine::observe::observe_with_claims(connection, &desired.to_model()))
         .await
-        .map(|(observed, claims)| (Observed::of_model(observed), claims))
+        .map(|(observed, claims)| (Observed::of_model(observed), Claims::of_model(claims)))
 }
 
 /// Reads the current state of the resources that a run changed, and the records and consumers of the topics that it
@@ -31,7 +31,17 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
 pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed, Claims), Error> {
     Box::pin(engine::observe::run::observe_run(connection, run))
         .await
-        .map(|(observed, claims)| (Observed::of_model(observed), claims))
+        .map(|(observed, claims)| (Observed::of_model(observed), Claims::of_model(claims)))
+}
+
+/// Reads only the ownership records of a cluster.
+pub async fn ownership_records(connection: &Connection) -> Result<Claims, Error> {
+    Box::pin(engine::observe::ownership_records(connection)).await.map(Claims::of_model)
+}
+
+/// The manifest that owns a connector, according to the ownership records.
+pub async fn owner(connection: &Connection, name: &str, claims: Claims) -> Result<Option<String>, Error> {
+    Box::pin(resource::connector::observe::owner(connection, name, claims.to_model())).await
 }
 
 /// Reads every topic with its configs, and every other resource of the cluster, whether declared or not.

@@ -119,20 +119,20 @@ pub struct ObservedAuthorizer {
     rest: Box<model::Observed>,
 }
 
-/// Converts a state both ways. The listed fields have the same type on both sides, and so do those of the carrier.
+/// Converts a state both ways. The listed fields convert with `into`, and those of the carrier have the same type.
 macro_rules! conversions {
     ($state:ident { $($field:ident),* }, $member:ident: $carrier:ident { $($own:ident),* }) => {
         impl $state {
             pub(crate) fn of_model(mut model: model::$state) -> Self {
                 Self {
-                    $($field: take(&mut model.$field),)*
+                    $($field: take(&mut model.$field).into(),)*
                     $member: $carrier { $($own: take(&mut model.$member.$own),)* rest: Box::new(model) },
                 }
             }
 
             pub(crate) fn into_model(self) -> model::$state {
                 let mut model = *self.$member.rest;
-                $(model.$field = self.$field;)*
+                $(model.$field = self.$field.into();)*
                 $(model.$member.$own = self.$member.$own;)*
                 model
             }

@@ -19,6 +19,7 @@ use super::topic::model::{DesiredTopic, ObservedTopic, TopicUse, has_replicas};
 use super::{Applied, Claimed};
 use crate::client::cluster::ownership_log::CLAIMS_TOPIC;
 use crate::model::config::same_config;
+use crate::model::packing::SharedMap;
 use crate::model::run::RunId;
 
 /// The version of the stored format. It is incremented when an older reader would misinterpret a record.
@@ -63,7 +64,7 @@ pub enum ClaimLog {
     #[default]
     Unasked,
     /// Available: all ownership records. Empty if no manifest has been applied yet.
-    Told(BTreeMap<Claimed, Claim>),
+    Told(SharedMap<Claimed, Claim>),
     /// Unavailable to this principal, with the reason.
     Withheld(String),
     /// A newer release wrote some of the records.
@@ -211,7 +212,7 @@ impl ClaimLog {
     }
 
     /// All ownership records, if they were read.
-    pub(crate) fn available(&self) -> Option<&BTreeMap<Claimed, Claim>> {
+    pub(crate) fn available(&self) -> Option<&SharedMap<Claimed, Claim>> {
         if let Self::Told(claims) = self { Some(claims) } else { None }
     }
 

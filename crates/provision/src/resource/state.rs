@@ -27,7 +27,7 @@ use super::subject::partitioning::Partitioning;
 use super::topic::model::{DesiredReader, DesiredTopic, ObservedGroup, ObservedTopic, validation_configs};
 use super::topic::rename::ObservedRename;
 use super::user::model::DesiredUser;
-use crate::model::packing::shrink_to_fit;
+use crate::model::packing::{SharedMap, shrink_to_fit};
 use crate::model::reply::Reply;
 use crate::model::revision::CommitId;
 
@@ -37,7 +37,7 @@ use crate::model::revision::CommitId;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Desired {
     /// The topics by name.
-    pub topics: BTreeMap<TopicName, DesiredTopic>,
+    pub topics: SharedMap<TopicName, DesiredTopic>,
     /// The subjects by name.
     pub subjects: BTreeMap<Subject, DesiredSubject>,
     /// The ACLs, users and quotas; `None` if the manifest does not manage them.
@@ -216,7 +216,7 @@ impl Desired {
         for found in topology.subject_versions().into_iter().filter(|found| found.is_managed) {
             desired.add_version(topology, &found);
         }
-        shrink_to_fit(&mut desired.topics);
+        desired.topics.shrink_to_fit();
         shrink_to_fit(&mut desired.subjects);
         desired.require_external_ids(topology);
         for (service, _) in topology.processors().filter(|(service, _)| service.is_aggregate()) {

@@ -86,7 +86,7 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
         // its own record.
         for claimed in &ours {
             let Claimed::Topic(topic) = claimed else { continue };
-            let others = view.records[*claimed].needed_by.iter();
+            let others = view.records.get(*claimed).into_iter().flat_map(|claim| &claim.needed_by);
             findings.external_uses.added.extend(others.map(|other| ExternalUse::of_unowned(topic, other)));
         }
         let released = ours.into_iter().map(|claimed| hand_over(claimed.clone(), Some(manifest.clone()), None));

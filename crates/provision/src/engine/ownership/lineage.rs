@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Ownership;
+use crate::model::packing::SharedMap;
 use crate::model::problem::Problem;
 use crate::resource::Claimed;
 use crate::resource::ownership::{Claim, Claimant};
@@ -32,7 +33,7 @@ struct Overlap {
 }
 
 impl Lineage {
-    pub(crate) fn of(desired: &Desired, claimant: &Claimant, claims: &BTreeMap<Claimed, Claim>) -> Self {
+    pub(crate) fn of(desired: &Desired, claimant: &Claimant, claims: &SharedMap<Claimed, Claim>) -> Self {
         let Some(origin) = &desired.origin else { return Self::default() };
         let declared = origin.destroyed.as_deref().unwrap_or(desired);
         let accepted = claimant.deletion.iter().flat_map(|deletion| &deletion.accepted).map(String::as_str);

@@ -14,7 +14,7 @@ use crate::client::log::LogRecord;
 use crate::engine::runs::lease::RecordPosition;
 use crate::engine::runs::log::{Key, RunLog, StoredRecord};
 use crate::model::error::Error;
-use crate::model::packing::shrink_to_fit;
+use crate::model::packing::SharedMap;
 use crate::resource::Claimed;
 use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
@@ -34,7 +34,7 @@ impl Cluster {
     pub(crate) async fn claims_and_records(&self, manifest: &str, recorded: &mut Recorded) -> Result<Claims, Error> {
         if !self.has_ownership_log() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
-            let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
+            let log = if is_hidden { withheld() } else { ClaimLog::Told(SharedMap::default()) };
             return Ok(Claims { log, ..Claims::default() });
         }
         let claims = self.read_claims(ClaimTable::default(), manifest, recorded).await?;
@@ -82,7 +82,7 @@ fn withheld() -> ClaimLog {
 /// The latest value of each key that has been read.
 #[derive(Default)]
 struct ClaimTable {
-    claims: BTreeMap<Claimed, Claim>,
+    claims: SharedMap<Claimed, Claim>,
     /// The number of ownership records at which their map is shrunk next.
     shrinks_at: usize,
     damaged: BTreeSet<Claimed>,
@@ -111,7 +111,7 @@ impl ClaimTable {
                 self.damaged.remove(&claimed);
                 self.claims.insert(claimed, claim);
                 if self.claims.len() > self.shrinks_at {
-                    shrink_to_fit(&mut self.claims);
+                    self.claims.shrink_to_fit();
                     self.shrinks_at = self.claims.len() + self.claims.len() / 8;
                 }
             }

@@ -382,7 +382,7 @@ fn empty_state_for_already_consumed_input_is_a_risk() {
         sums_of_rows: BTreeSet::from([changelog.clone()]),
     };
     let topics = BTreeMap::from([(changelog, topic(3, 1, &[]))]);
-    let desired = Desired { topics, readers: vec![reader], ..Desired::default() };
+    let desired = Desired { topics: topics.into(), readers: vec![reader], ..Desired::default() };
     let risks = |read: &[&str]| {
         let topics = read.iter().map(|topic| (*topic).to_owned()).collect();
         let groups = vec![ObservedGroup { name: "shop-report".into(), topics }];

@@ -46,7 +46,8 @@ fn desired() -> Desired {
             ),
             ("payments".parse().unwrap(), topic(6, 3, texts(&[("retention.ms", "86400000")]))),
             ("same".parse().unwrap(), topic(1, 1, texts(&[]))),
-        ]),
+        ])
+        .into(),
         subjects: BTreeMap::from([
             (subject("orders-value"), schema(ORDER_1, None)),
             (subject("payments-value"), schema(ORDER_2, Some(Level::None))),

@@ -91,7 +91,7 @@ pub(crate) async fn of_run(
     observe(connection, wanted, state).await
 }
 
-/// The manifest that owns a connector, according to the [ownership records](crate::observe::ownership_records).
+/// The manifest that owns a connector, according to the ownership records.
 ///
 /// # Errors
 ///

@@ -40,7 +40,7 @@ fn observed_with(credentials: Credentials, quotas: Vec<Quota>) -> Observed {
 fn claims(manifest: &str, revision: Option<u32>) -> Claims {
     let applied = Some(Applied::User { credentials: [(SHA_512, 4096)].into(), revision });
     let claim = Claim { manifest: manifest.to_owned(), applied, ..Claim::default() };
-    let log = ClaimLog::Told([(Claimed::User("desk".to_owned()), claim)].into());
+    let log = ClaimLog::Told([(Claimed::User("desk".to_owned()), claim)].into_iter().collect());
     Claims { log, ..Claims::default() }
 }
 
@@ -53,7 +53,7 @@ fn text(desired: &Desired, observed: &Observed, claims: &Claims) -> String {
 #[test]
 fn a_password_is_set_when_its_revision_changes() {
     let existing_user = || observed_with([(SHA_512, 4096)].into(), Vec::new());
-    let no_records = || Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
+    let no_records = || Claims { log: ClaimLog::Told([].into_iter().collect()), ..Claims::default() };
     let parts = [
         text(&wanted(Some(1), Vec::new()), &observed_with([].into(), Vec::new()), &no_records()),
         text(&wanted(Some(1), Vec::new()), &existing_user(), &claims("shop", Some(1))),
@@ -76,7 +76,7 @@ fn undeclared_limits_of_a_quota_are_removed() {
     let one = quota(&[(Usage::ConsumerByteRate, 1e6)]);
     let other = quota(&[(Usage::ConsumerByteRate, 2e6), (Usage::RequestPercentage, 12.5)]);
     let existing_user = Credentials::from([(SHA_512, 4096)]);
-    let no_records = Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
+    let no_records = Claims { log: ClaimLog::Told([].into_iter().collect()), ..Claims::default() };
     let parts = [
         text(&wanted(None, vec![one.clone()]), &observed_with(existing_user.clone(), Vec::new()), &no_records),
         text(&wanted(None, vec![one.clone()]), &observed_with(existing_user.clone(), vec![other]), &no_records),

@@ -284,7 +284,7 @@ fn undoing_a_run_restores_the_previous_state() {
         let claimant = Claimant { manifest: "shop".into(), ..Claimant::default() };
         let desired = Desired { claimant: Some(claimant), ..declared };
         let mut log = BTreeMap::new();
-        let claims = |log: &BTreeMap<_, _>| Claims { log: ClaimLog::Told(log.clone()), ..Claims::default() };
+        let claims = |log: &BTreeMap<_, _>| Claims { log: ClaimLog::Told(log.clone().into()), ..Claims::default() };
         let plan = plan_with_claims(&desired, &before, &claims(&log));
         let mut state = before.clone();
         plan.steps.iter().for_each(|step| apply_to(&step.change, &mut state));

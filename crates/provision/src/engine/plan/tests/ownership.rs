@@ -40,7 +40,7 @@ impl Case {
             topic: None,
             ..Claim::default()
         };
-        let log = ClaimLog::Told(BTreeMap::from([(Claimed::Topic("notes".into()), claim)]));
+        let log = ClaimLog::Told(BTreeMap::from([(Claimed::Topic("notes".into()), claim)]).into());
         let uses = BTreeMap::from([("notes".to_owned(), self.seen)]);
         plan_with_claims(&desired, &observed, &Claims { log, uses, ..Claims::default() })
     }
