@@ -1,4 +1,4 @@
-//! Runs the benchmarks of `docs/reference/benchmarks.md`, and builds only what the selected jobs need.
+//! Runs the benchmarks of `crates/benches/README.md`, and builds only what the selected jobs need.
 //!
 //! * [`selection`]: the names and jobs on the command line.
 //! * [`build`]: the CLI and the drivers in `benches`.

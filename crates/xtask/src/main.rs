@@ -4,7 +4,7 @@
 //! * [`features`]: generates the package that lets all test builds share their dependencies.
 //! * [`guard`]: checks the rules of the architecture.
 //! * [`macos`]: type-checks for macOS.
-//! * [`mod@bench`]: runs the benchmarks of `docs/reference/benchmarks.md`.
+//! * [`mod@bench`]: runs the benchmarks of `crates/benches/README.md`.
 //! * [`package`]: builds the wheel, the release archive and the Debian package.
 //! * [`screenshots`]: updates the screenshots of the console in the README and the manual.
 //! * [`shell`]: runs and times other programs. [`supervisor`] also kills the processes that they leak.

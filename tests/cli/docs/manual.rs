@@ -119,9 +119,11 @@ fn is_markdown(path: &str) -> bool {
 
 pub(super) fn pages() -> Vec<Page> {
     let docs = markdown_files("docs");
+    let others = ["contributing", "release-notes"].map(markdown_files);
     docs.iter()
+        .chain(others.iter().flatten())
         .map(String::as_str)
-        .chain(["README.md", "CONTRIBUTING.md", "examples/README.md"])
+        .chain(["README.md", "CONTRIBUTING.md", "examples/README.md", "crates/benches/README.md"])
         .map(Page::read)
         .collect()
 }

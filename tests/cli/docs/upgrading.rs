@@ -1,4 +1,4 @@
-//! Compiles the Rust example of the upgrade guide.
+//! Compiles the Rust example of the release notes for 0.2.0.
 
 #![expect(dead_code, reason = "the example only has to compile")]
 
@@ -23,7 +23,7 @@ fn topic_name(resource: &Claimed) -> Option<&str> {
 
 #[test]
 fn the_guide_shows_the_code_of_this_file() {
-    let blocks = super::manual::Page::read("docs/guides/upgrading.md").blocks;
+    let blocks = super::manual::Page::read("release-notes/0.2.0.md").blocks;
     let example = blocks.iter().find(|block| block.language == "rust").expect("the guide has an example");
     assert!(include_str!("upgrading.rs").contains(&example.text), "{}", example.location);
 }

@@ -39,7 +39,7 @@ impl Recipe {
         let variables = variables.iter().map(|&(name, value)| (name, value.to_owned())).collect();
         let mut recipe = Self { root, address: ports::free_address(), servers: String::new(), variables };
         for block in Page::read("docs/guides/python-applications.md").blocks {
-            if block.section.is_empty() || block.section == section {
+            if ["Starting a recipe", section].contains(&block.section.as_str()) {
                 recipe.apply(&block);
             }
         }
