@@ -282,20 +282,28 @@ impl Operation {
 
     /// Whether it is stateful.
     pub fn has_state(&self) -> bool {
-        matches!(
-            self,
+        match self {
             Self::Table { .. }
-                | Self::Dedupe { .. }
-                | Self::Suppress { .. }
-                | Self::Aggregate(_)
-                | Self::Process { .. }
-                | Self::Decide { .. }
-                | Self::Join(
-                    Join { within: Some(_), .. }
-                        | Join { grace: Some(_), .. }
-                        | Join { on: Some(_), is_global: false, .. }
-                )
-        )
+            | Self::Dedupe { .. }
+            | Self::Suppress { .. }
+            | Self::Aggregate(_)
+            | Self::Process { .. }
+            | Self::Decide { .. } => true,
+            Self::Join(join) => join.within.is_some() || join.grace.is_some() || self.refers(),
+            Self::Source { .. }
+            | Self::Global { .. }
+            | Self::ToStream
+            | Self::Filter { .. }
+            | Self::Else
+            | Self::Peek { .. }
+            | Self::Map { .. }
+            | Self::FlatMap { .. }
+            | Self::Enrich(_)
+            | Self::KeyBy { .. }
+            | Self::Merge
+            | Self::Late
+            | Self::Sink(_) => false,
+        }
     }
 
     /// Whether `store: disk` applies to it, which is true of every stateful operation.
@@ -310,16 +318,11 @@ impl Operation {
 
     /// Whether it needs all records of a key in one partition.
     pub fn needs_keys(&self) -> bool {
-        matches!(
-            self,
-            Self::Table { topic: None, .. }
-                | Self::Dedupe { .. }
-                | Self::Suppress { .. }
-                | Self::Aggregate(_)
-                | Self::Process { .. }
-                | Self::Decide { .. }
-                | Self::Join(Join { is_global: false, .. })
-        )
+        match self {
+            Self::Table { topic, .. } => topic.is_none(),
+            Self::Join(join) => !join.is_global,
+            _ => self.has_state(),
+        }
     }
 
     /// The topic that it reads, if its input is a topic.
