@@ -7,7 +7,7 @@ use monitoring::connectors::ConnectorSummary;
 use monitoring::messages::{DlqErrors, DlqQuery};
 use monitoring::omission::Omission;
 use monitoring::search::{SearchReport, SearchRequest, TailUpdate};
-use monitoring::{
+pub use monitoring::{
     DlqSummary, EntityHistory, InstanceScrape, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest,
     Subject, TailEvent, Versions,
 };

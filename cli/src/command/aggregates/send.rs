@@ -1,7 +1,8 @@
 //! `aggregates send`: sends a command to an aggregate through any running instance.
 
+use operate::instance;
 use operate::internal::local::running;
-use operate::{instance, local};
+use operate::internal::processes;
 use serde_json::Value;
 
 use crate::args::AggregatesSendArgs;
@@ -54,7 +55,7 @@ fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failur
         session::aggregate(topology.as_declared(), &args.aggregate)?;
     }
     let state = running::state(&project)?;
-    state.and_then(|state| local::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
+    state.and_then(|state| processes::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
         Failure::environment(format!("`{}` is not running", args.aggregate))
             .help("start it with `topology up`, or pass `--at` to use an instance elsewhere")
     })

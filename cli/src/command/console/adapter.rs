@@ -3,15 +3,14 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use console::internal::system::System;
+use console::internal::system::{
+    DlqSummary, EntityHistory, InstanceScrape, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest,
+    Subject, System, TailEvent, Versions,
+};
 use console::messages::{DlqErrors, DlqQuery};
 use console::omission::Omission;
 use console::search::{SearchReport, SearchRequest, TailUpdate};
-use console::system::{EntityHistory, InstanceScrape};
-use console::{
-    AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject, Told,
-    Versions, Wanted,
-};
+use console::{AclReport, Action, Actor, Apply, ClusterAcls, SchemaFields};
 use operate::internal::connectors::{self, ConnectorOffset, ConnectorSummary};
 use operate::internal::console::{Backend, Comparison};
 use operate::internal::monitor;
@@ -57,11 +56,11 @@ impl System for Adapter {
         self.allows_writes.then_some(self as &dyn Actor)
     }
 
-    fn now(&self) -> Now {
+    fn now(&self) -> Sample {
         self.backend.sample().0
     }
 
-    fn sample(&self) -> (Now, provision::lag::LagReport) {
+    fn sample(&self) -> (Sample, provision::lag::LagReport) {
         self.backend.sample()
     }
 
@@ -115,20 +114,20 @@ impl System for Adapter {
         AclReport::new(as_text(observed).map_or_else(ClusterAcls::Unreadable, cluster_acls), declared)
     }
 
-    fn records(&self, topic: &str, query: &Wanted) -> Result<Records, String> {
+    fn records(&self, topic: &str, query: &RecordQuery) -> Result<SearchResult, String> {
         monitor::search(&self.backend.loaded().context, topic, query)
     }
 
     fn follow(
         &self,
         topic: &str,
-        query: &Wanted,
-        each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+        query: &RecordQuery,
+        each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
     ) -> Result<(), String> {
         monitor::tail(&self.backend.loaded().context, topic, query, each)
     }
 
-    fn dead_letters(&self) -> Result<Vec<Letters>, String> {
+    fn dead_letters(&self) -> Result<Vec<DlqSummary>, String> {
         as_text(self.backend.dead_letters())
     }
 
@@ -200,11 +199,11 @@ impl System for Adapter {
         as_text(self.backend.layout())
     }
 
-    fn told(&self, process: &str) -> Told {
+    fn told(&self, process: &str) -> ProcessDetails {
         self.backend.process_details(process)
     }
 
-    fn kept(&self, service: &str, query: &Question) -> Result<Value, String> {
+    fn kept(&self, service: &str, query: &StateRequest) -> Result<Value, String> {
         self.backend.query_instance(service, query)
     }
 
