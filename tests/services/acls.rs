@@ -303,7 +303,7 @@ async fn attempt(cluster: &Listeners, acl: &Value, acls: &[Value]) -> KafkaResul
         ("group", "delete") => {
             let admin: AdminClient<DefaultClientContext> = config.create()?;
             let deleted = admin.delete_groups(&[name], &AdminOptions::new()).await?;
-            deleted.into_iter().try_for_each(|group| group.map(drop).map_err(|(_, code)| KafkaError::AdminOp(code)))
+            deleted.into_iter().try_for_each(|group| group.map(drop).map_err(|(_, code)| KafkaError::Global(code)))
         }
         ("group", _) => {
             let consumer: BaseConsumer = config.set("group.id", name).create()?;
