@@ -127,7 +127,7 @@ impl Application {
             let launcher = "org.junit.platform.console.ConsoleLauncher";
             let arguments = [launcher, "execute", "--scan-classpath", "--fail-if-no-tests", "--disable-ansi-colors"];
             let mut junit = self.start(&arguments, &[("OLDER_SCHEMA_ID", &older)]);
-            assert_eq!(junit.wait_exit(), 0, "{strings}: {}", junit.output());
+            assert_eq!(junit.wait_exit_within(300), 0, "{strings}: {}", junit.output());
         }
     }
 

@@ -169,7 +169,12 @@ impl Service {
     /// Waits for the process to exit. Returns the exit code, or the negated number of the signal that killed it.
     #[track_caller]
     pub(crate) fn wait_exit(&mut self) -> i32 {
-        let status = poll::until("the service exits", 60, || {
+        self.wait_exit_within(60)
+    }
+
+    #[track_caller]
+    pub(crate) fn wait_exit_within(&mut self, seconds: u64) -> i32 {
+        let status = poll::until("the service exits", seconds, || {
             self.child.try_wait().map_err(|error| error.to_string())?.ok_or_else(|| self.output())
         });
         // The caller may inspect the output next, and the threads that collect it can lag behind.

@@ -177,10 +177,16 @@ pub(crate) fn the_cli_reports_the_losses_of_generated_code() {
 
     shop.compact_prices();
     project::edit(&folder.join("topology.yaml"), "tumbling: 1d", "tumbling: 1h");
-    let before = admin::committed_pairs(&shop.0, "spend");
+    // The partitions are read in any order.
+    let spend = || {
+        let mut pairs = admin::committed_pairs(&shop.0, "spend");
+        pairs.sort();
+        pairs
+    };
+    let before = spend();
     let expected = [COMPACTED, "2 rows of `spend`", LOST, "counts 2 replaced rows as new", "would replace", "--yes"];
     binary::assert_contains(&run("replay summary").expect_code(2).stderr, &expected);
-    assert_eq!(admin::committed_pairs(&shop.0, "spend"), before);
+    assert_eq!(spend(), before);
     binary::assert_contains(&run("processors reset summary --dry-run").stderr, &["lookups in table `prices`"]);
     let report = run("replay summary --yes --format json").expect_code(0).json();
     assert!(report["losses"][1].is_string() && report["replaced"].is_u64(), "{report}");
