@@ -1,5 +1,7 @@
 //! Builds the services with Cargo, and maps rustc's errors to their locations in the manifest.
 
+mod dependency_cache;
+mod first_lock;
 mod librdkafka;
 mod progress;
 mod target;
@@ -7,6 +9,7 @@ mod target;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -18,7 +21,10 @@ use serde_json::Value;
 use topology::internal::ir::Topology;
 use worktree::Files;
 
+use self::dependency_cache::{DependencyCache, ThirdPartyCrates};
+use self::first_lock::FirstLock;
 use self::progress::Progress;
+use self::target::Target;
 use crate::disk;
 use crate::failure::Failure;
 use crate::humanize::seconds;
@@ -89,16 +95,15 @@ pub(crate) async fn build(
         terminal.step("Building", "from scratch: another checkout used the same target directory");
     }
     let mut command = command(&project.root, profile, run, terminal);
-    for (name, value) in target.iter().flat_map(|target| librdkafka::environment(&target.directory)) {
-        command = command.env(name, value);
+    let is_own_workspace = |target: &&Target| project.root.canonicalize().is_ok_and(|it| it == target.workspace_root);
+    let _lock = target.as_ref().filter(is_own_workspace).and_then(|_| FirstLock::write(&project.root));
+    let mut cache = None;
+    if let Some(target) = &target {
+        command = in_target(command, target, terminal);
+        cache = DependencyCache::for_first_build(&target.directory, profile, cargo(&project.root, run)).await;
     }
-    if target.as_ref().is_some_and(|target| target.is_relocated) {
-        let (name, value) = target::RELOCATION;
-        terminal.info(&format!(
-            "note: librdkafka does not compile in a path with a space, so intermediate files go to cargo's home \
-             directory; before you run cargo yourself, run `export {name}='{value}'`"
-        ));
-        command = command.env(name, value);
+    if let Some(cache) = &cache {
+        note_cache_failure(cache.restore(), "reused", cache, terminal);
     }
     let progress = RefCell::new(Progress::new(terminal, log(project)));
     let building = command.run(|stream, line| match stream {
@@ -122,10 +127,36 @@ pub(crate) async fn build(
             .help("install Rust, or set CARGO to its path")
     })?;
     if outcome.status.success() {
+        if let Some(cache) = &cache {
+            note_cache_failure(cache.save(&collected.third_party), "saved", cache, terminal);
+        }
         terminal.step("Built", &format!("{} in {}", counted(services.len(), "service"), seconds(began.elapsed())));
         return Ok(BuildOutput { executables: collected.executables });
     }
     Err(collected.explain(project, topology, terminal, &outcome.in_words()))
+}
+
+/// Adds the variables that a build in this directory needs.
+fn in_target(mut command: Helper, target: &Target, terminal: Terminal) -> Helper {
+    for (name, value) in librdkafka::environment(&target.directory) {
+        command = command.env(name, value);
+    }
+    if target.is_relocated {
+        let (name, value) = target::RELOCATION;
+        terminal.info(&format!(
+            "note: librdkafka does not compile in a path with a space, so intermediate files go to cargo's home \
+             directory; before you run cargo yourself, run `export {name}='{value}'`"
+        ));
+        command = command.env(name, value);
+    }
+    command
+}
+
+fn note_cache_failure(outcome: io::Result<()>, verb: &str, cache: &DependencyCache, terminal: Terminal) {
+    if let Err(error) = outcome {
+        let directory = cache.directory().display();
+        terminal.info(&format!("note: the compiled dependencies in `{directory}` cannot be {verb}: {error}"));
+    }
 }
 
 /// Whether `services/` has any packages. Cargo rejects the workspace if it has none.
@@ -176,6 +207,7 @@ fn command(root: &Path, profile: Profile, run: &RunId, terminal: Terminal) -> He
 #[derive(Debug, Default)]
 struct CargoOutput {
     executables: BTreeMap<String, PathBuf>,
+    third_party: ThirdPartyCrates,
     /// The compiler's messages, as JSON.
     compiler: Vec<Value>,
     /// Cargo's own lines on stderr.
@@ -186,6 +218,7 @@ impl CargoOutput {
     /// Parses one line of Cargo's stdout.
     fn parse_line(&mut self, line: &str) {
         let Ok(message) = serde_json::from_str::<Value>(line) else { return };
+        self.third_party.note(&message);
         match message["reason"].as_str() {
             Some("compiler-artifact") => {
                 if let (Some(name), Some(path)) = (message["target"]["name"].as_str(), message["executable"].as_str()) {

@@ -4,7 +4,6 @@ use std::fs;
 
 use rustix::process::Signal;
 use topology_tests::binary;
-use topology_tests::project::lock;
 use topology_tests::up::Up;
 
 use crate::audit::assert_no_order_is_lost;
@@ -84,7 +83,6 @@ pub(crate) fn a_new_project_runs_without_java(_: &mut Scenario) {
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
     binary::run(folder.path(), &["new", "shop2"]).expect_code(0);
     let shop = folder.path().join("shop2");
-    lock(&shop);
     let programs = binary::path_without_java();
     let path = programs.path().to_string_lossy();
     let mut up = Up::start_with(&shop, &[], &[("PATH", &*path), ("JAVA_HOME", "")]);

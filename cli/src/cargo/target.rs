@@ -30,6 +30,8 @@ pub(super) const RELOCATION: (&str, &str) = ("CARGO_BUILD_BUILD_DIR", "{cargo-ca
 pub(super) struct Target {
     /// The directory of intermediate artifacts. Its path contains no space.
     pub(super) directory: PathBuf,
+    /// The root of Cargo's workspace, which may enclose the project.
+    pub(super) workspace_root: PathBuf,
     /// Whether the build needs [`RELOCATION`].
     pub(super) is_relocated: bool,
     /// Whether the artifacts of another checkout were removed.
@@ -73,7 +75,7 @@ pub(super) async fn prepare(
             }
         }
     }
-    Ok(Some(Target { directory, is_relocated, was_cleaned: is_foreign }))
+    Ok(Some(Target { directory, workspace_root: workspace.root, is_relocated, was_cleaned: is_foreign }))
 }
 
 fn has_space(path: &Path) -> bool {

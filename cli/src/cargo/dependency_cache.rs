@@ -1,0 +1,132 @@
+//! Lets the first build of a project reuse the third-party crates that the user's previous first build compiled.
+//!
+//! Their files are archived in the user's cache, and unpacked into the new build directory. Cargo then decides by its
+//! own fingerprints which of them it can use. A build directory that projects share would save the copy, but they would
+//! wait for each other's builds, and plain `cargo build` would confuse their packages of the same name.
+//!
+//! The cache only saves time, so no failure here fails a build.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter};
+use std::path::{Path, PathBuf};
+
+use launch::command::Helper;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use worktree::Files;
+
+use super::Profile;
+
+/// The subdirectories that have a crate's files. The fingerprints are last, so that Cargo trusts no incomplete crate.
+const SUBDIRECTORIES: [&str; 3] = ["build", "deps", ".fingerprint"];
+
+/// The archive for a build directory that has no build of a profile yet.
+#[derive(Debug)]
+pub(super) struct DependencyCache {
+    /// The profile's subdirectory of the build directory.
+    artifacts: PathBuf,
+    /// The directory of the archive. It keeps only one, which is named after the toolchain.
+    directory: PathBuf,
+    archive: PathBuf,
+}
+
+impl DependencyCache {
+    /// Returns `None` unless this is a first build. `cargo` is the command to run in the project directory.
+    pub(super) async fn for_first_build(build_directory: &Path, profile: Profile, cargo: Helper) -> Option<Self> {
+        let artifacts = build_directory.join(profile.folder());
+        if Files::NAMED.list(artifacts.join(".fingerprint")).is_ok_and(|crates| !crates.is_empty()) {
+            return None;
+        }
+        let mut toolchain = Sha256::new();
+        cargo.args(["--version", "--verbose"]).run(|_, line| toolchain.update(line)).await.ok()?;
+        let directory = user_cache()?.join("topology/dependencies").join(profile.folder());
+        let archive = directory.join(format!("{:.16x}.tar", toolchain.finalize()));
+        Some(Self { artifacts, directory, archive })
+    }
+
+    /// Unpacks the archive, if there is one. A build that has started meanwhile keeps its files.
+    pub(super) fn restore(&self) -> io::Result<()> {
+        let Ok(archive) = Files::TRUSTED.open_regular(&self.archive) else { return Ok(()) };
+        let partial = self.artifacts.join(format!("partial-{}", std::process::id()));
+        let install = |name: &&str| Files::NAMED.rename(partial.join(name), self.artifacts.join(name));
+        let restored = Files::NAMED
+            .create_directory(&partial)
+            .and_then(|()| tar::Archive::new(BufReader::new(archive)).unpack(&partial))
+            .and_then(|()| SUBDIRECTORIES.iter().try_for_each(install));
+        drop(Files::NAMED.remove_tree(&partial));
+        restored
+    }
+
+    /// Replaces the archive with the crates of a successful build, unless it had all of them.
+    pub(super) fn save(&self, crates: &ThirdPartyCrates) -> io::Result<()> {
+        if !crates.has_compiled_any {
+            return Ok(());
+        }
+        Files::TRUSTED.create_directory(&self.directory)?;
+        // This also removes what an interrupted build has left.
+        for old in Files::TRUSTED.list(&self.directory)? {
+            drop(Files::TRUSTED.remove_file(self.directory.join(old.name)));
+        }
+        let partial = self.archive.with_extension(format!("partial-{}", std::process::id()));
+        let saved = self.pack(crates, &partial).and_then(|()| Files::TRUSTED.rename(&partial, &self.archive));
+        drop(Files::TRUSTED.remove_file(&partial));
+        saved
+    }
+
+    fn pack(&self, crates: &ThirdPartyCrates, path: &Path) -> io::Result<()> {
+        let file = Files::TRUSTED.open_with(path, File::options().write(true).create_new(true))?;
+        let mut archive = tar::Builder::new(BufWriter::new(file));
+        archive.follow_symlinks(false);
+        for subdirectory in SUBDIRECTORIES {
+            for entry in Files::NAMED.list(self.artifacts.join(subdirectory))? {
+                let name = Path::new(subdirectory).join(&entry.name);
+                if !hash(&name).is_some_and(|hash| crates.hashes.contains(hash)) {
+                    continue;
+                }
+                if entry.kind.is_dir() {
+                    archive.append_dir_all(&name, self.artifacts.join(&name))?;
+                } else {
+                    archive.append_path_with_name(self.artifacts.join(&name), &name)?;
+                }
+            }
+        }
+        archive.into_inner()?.into_inner()?.sync_all()
+    }
+
+    pub(super) fn directory(&self) -> &Path {
+        &self.directory
+    }
+}
+
+/// The crates of a build that come from a registry, and so never change.
+#[derive(Debug, Default)]
+pub(super) struct ThirdPartyCrates {
+    /// The hashes with which Cargo names the files of each library, each build script and each run of one.
+    hashes: BTreeSet<String>,
+    has_compiled_any: bool,
+}
+
+impl ThirdPartyCrates {
+    /// Notes one of Cargo's JSON messages.
+    pub(super) fn note(&mut self, message: &Value) {
+        let package = message["package_id"].as_str().unwrap_or_default();
+        if !package.starts_with("registry+") && !package.starts_with("sparse+") {
+            return;
+        }
+        self.has_compiled_any |= message["fresh"] == false;
+        let path = message["filenames"][0].as_str().or(message["out_dir"].as_str()).unwrap_or_default();
+        self.hashes.extend(Path::new(path).ancestors().take(2).find_map(hash).map(str::to_owned));
+    }
+}
+
+/// The hash in a name such as `libserde-0123456789abcdef.rlib`.
+fn hash(path: &Path) -> Option<&str> {
+    let (_, hash) = path.file_stem()?.to_str()?.rsplit_once('-')?;
+    (hash.len() == 16 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(hash)
+}
+
+fn user_cache() -> Option<PathBuf> {
+    let configured = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
+    configured.or_else(|| Some(std::env::home_dir()?.join(".cache")))
+}
