@@ -22,32 +22,23 @@ jobs:
 
   test:
     needs: version
-    strategy:
-      fail-fast: false
-      matrix:
-        command: [bash .ci/run, cargo xtask test soak]
     runs-on: ubuntu-24.04
     # `.ci/run` installs Debian packages, and expects to be root.
     container: { image: "rust:bookworm", options: --init }
     env: { CI: "true" }
     steps:
       - uses: actions/checkout@v4
-        # A test of `soak` builds the runtime of an earlier commit.
-        with: { fetch-depth: 0 }
       - name: install the toolchain
         run: |
           rustup toolchain install
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
-      - uses: actions/setup-go@v5
-        with: { go-version: stable, cache: false }
-      - name: install the Debian packages of the tests
-        shell: bash
-        run: |
-          apt-get update
-          cargo xtask test packages soak | xargs apt-get install --yes --no-install-recommends
-      - run: ${{ matrix.command }}
+      - run: bash .ci/run
+
+  soak:
+    needs: version
+    uses: ./.github/workflows/soak.yml
 
   package:
     needs: version
@@ -143,7 +134,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: [test, package, package-macos]
+    needs: [test, soak, package, package-macos]
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:

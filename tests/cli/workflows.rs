@@ -1,4 +1,4 @@
-//! Checks the GitHub workflows: this repository's release workflow, and the workflow that `topology new` writes.
+//! Checks the GitHub workflows: those of this repository, and the workflow that `topology new` writes.
 //!
 //! The shell scripts of their steps run here as they do on a runner, with local files for URLs. Steps that use an
 //! action are only linted.
@@ -18,6 +18,7 @@ use crate::folder::{commit_all, folder, git, write};
 use crate::provision::cluster_with_authorizer;
 
 const RELEASE: &str = ".github/workflows/release.yml";
+const SOAK: &str = ".github/workflows/soak.yml";
 const PROJECT: &str = "shop/.github/workflows/ci.yml";
 const ACTION: &str = "shop/.github/actions/install-topology/action.yml";
 const RESOLVE: &str = "resolve the version of topology";
@@ -25,11 +26,12 @@ const INSTALL: &str = "install topology";
 
 /// `new` writes one file for both ways to install the tool; repository variables choose between them.
 #[test]
-fn actionlint_accepts_the_release_workflow_and_that_of_a_new_project() {
+fn actionlint_accepts_our_workflows_and_that_of_a_new_project() {
     let project = new_project();
     // actionlint checks a local action only inside a repository.
     commit_all(&project.path().join("shop"));
-    for workflow in [binary::repository().join(RELEASE), project.path().join(PROJECT)] {
+    for workflow in [binary::repository().join(RELEASE), binary::repository().join(SOAK), project.path().join(PROJECT)]
+    {
         run(Command::new("actionlint").arg("-no-color").arg(workflow)).expect_code(0);
     }
 }

@@ -28,6 +28,7 @@ use std::process::ExitCode;
 const USAGE: &str = "usage: cargo xtask TASK
 
   test [TIER...]               run the tests of the tiers default, extended, lint, interop or soak
+  test TIER --part K/N         run the Kth of N parts of a tier
   test quick [CRATE]           run unit and snapshot tests
   test only SUITE [FILTER...]  run single tests of any tier
   test build                   only build the tests
@@ -67,8 +68,9 @@ fn run_task(args: &[&str]) -> Result<(), String> {
             test::tier(tier).map(|tier| println!("{}", test::programs::missing_packages(tier).join(" ")))
         }
         ["test", "quick" | "only" | "build" | "packages", ..] => Err(USAGE.to_owned()),
-        ["test", tiers @ ..] => test::run(tiers),
-        ["install", tier] => test::install::run(test::tier(tier)?),
+        ["test", tiers @ .., "--part", part] => test::run(tiers, part.parse()?),
+        ["test", tiers @ ..] => test::run(tiers, test::Part::WHOLE),
+        ["install", name] => test::install::run(name),
         ["record", name] => test::record::run(name, "HEAD"),
         ["record", name, commit] => test::record::run(name, commit),
         ["features"] => features::write(),

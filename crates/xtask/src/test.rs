@@ -6,7 +6,8 @@
 //! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers. [`compiler`]
 //!   decides how they are compiled.
 //! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
-//! * [`plan`] creates the jobs of tests. [`lints`] and [`rust_api`] create those of checks, from [`units`].
+//! * [`plan`] creates the jobs of the tests of a [`part`]. [`lints`] and [`rust_api`] create those of checks, from
+//!   [`units`].
 //! * [`pool`] schedules the jobs by the machine's [`load`], [`job`] runs one, and [`report`] prints the results.
 //! * [`quick`] runs a subset, for the edit-test loop. [`record`] runs the tests that record a release.
 
@@ -16,6 +17,7 @@ pub(crate) mod tiers;
 pub(crate) mod programs;
 pub(crate) mod install;
 mod kafka;
+mod part;
 mod plan;
 pub(crate) mod units;
 mod lints;
@@ -34,12 +36,13 @@ use std::time::SystemTime;
 use crate::supervisor::{self, Priority};
 use crate::{features, guard, shell, workspace};
 use job::{Expected, Job};
+pub(crate) use part::Part;
 use report::Report;
 use suite::Suite;
 use tiers::{Rules, Tier};
 
-/// Runs the named tiers in one pool, or the default tier if `names` is empty.
-pub(crate) fn run(names: &[&str]) -> Result<(), String> {
+/// Runs a part of the named tiers in one pool, or of the default tier if `names` is empty.
+pub(crate) fn run(names: &[&str], part: Part) -> Result<(), String> {
     let mut tiers = names.iter().map(|name| tier(name)).collect::<Result<BTreeSet<Tier>, _>>()?;
     tiers.extend(names.is_empty().then_some(Tier::Default));
     programs::require(tiers.last().copied().unwrap_or_default())?;
@@ -55,12 +58,13 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     let mut jobs = Vec::new();
     for tier in tiers {
         match tier {
+            _ if !part.has_checks() => {}
             Tier::Default => jobs.extend(example_checks().chain([doc_tests()?])),
             Tier::Lint => jobs.extend(lints::jobs()?),
             Tier::Soak => jobs.push(macos_check()),
             Tier::Extended | Tier::Interop => {}
         }
-        jobs.extend(plan::jobs(&tests, tier)?);
+        jobs.extend(plan::jobs(&tests, tier, part)?);
     }
     run_jobs(jobs, report)
 }

@@ -18,6 +18,12 @@ const FROM_CONDA: [(&str, &str, &str); 2] = [
     ("actionlint", "command -v actionlint", "actionlint"),
 ];
 
+type Step = fn() -> Result<(), String>;
+
+/// The servers that are installed only for tests with the option `needs=NAME`.
+pub(super) const SERVERS: [(&str, Step); 4] =
+    [("jaeger", jaeger), ("kubernetes", kubernetes), ("mysql", mysql), ("redis", redis)];
+
 /// The directory with links to the installed programs. The packages' own `bin` directories are kept off `PATH`, because
 /// they contain other programs that would shadow the system's.
 pub(super) fn bin() -> PathBuf {
@@ -55,17 +61,15 @@ pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
     missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
 }
 
-/// Installs all missing prerequisites concurrently.
-pub(crate) fn run(tier: Tier) -> Result<(), String> {
+/// Installs one of the [`SERVERS`], or for any other name the missing prerequisites that tests have in common.
+pub(crate) fn run(name: &str) -> Result<(), String> {
+    if let Some((_, install)) = SERVERS.iter().find(|(server, _)| *server == name) {
+        return install();
+    }
     thread::scope(|scope| {
         let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
         steps.into_iter().try_for_each(|step| step.join().expect("an install step does not panic"))
-    })?;
-    if tier == Tier::Soak {
-        kubernetes().and_then(|()| jaeger()).and_then(|()| redis()).and_then(|()| mysql())
-    } else {
-        Ok(())
-    }
+    })
 }
 
 fn install_path(name: &str) -> PathBuf {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::job::{Expected, Job};
 use super::kafka::SharedKafka;
+use super::part::Part;
 use super::pool;
 use super::programs::{self, Environment};
 use super::tiers::{Test, Tier};
@@ -69,8 +70,8 @@ impl Variant {
     }
 }
 
-/// Creates the jobs for those of `tests` that run in `tier`.
-pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
+/// Creates the jobs for those of `tests` that run in this part of `tier`.
+pub(super) fn jobs(tests: &[Test<'_>], tier: Tier, part: Part) -> Result<Vec<Job>, String> {
     let mut groups: BTreeMap<(Variant, &str, &str), Vec<&Test<'_>>> = BTreeMap::new();
     for test in tests {
         let group = test.values("serial").next().unwrap_or(test.name);
@@ -80,8 +81,8 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
     }
     let environment = environment(tier)?;
     let mut clusters: BTreeMap<&str, Arc<SharedKafka>> = BTreeMap::new();
-    let mut jobs = Vec::new();
-    for ((variant, _, group), tests) in groups {
+    let (mut jobs, mut servers) = (Vec::new(), BTreeSet::new());
+    for ((variant, _, group), tests) in part.select(groups) {
         let mut job = job(group, &tests, tier, variant);
         job.command.envs(environment.iter().cloned());
         if variant == Variant::Remote {
@@ -95,16 +96,27 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier) -> Result<Vec<Job>, String> {
             job.kafka.push(Arc::clone(clusters.entry(size).or_insert_with(start)));
         }
         job.after.extend((tier >= Tier::Interop).then(|| format!("{INSTALL} {tier}")));
+        for server in tests.iter().flat_map(|test| test.values("needs")) {
+            job.after.push(format!("{INSTALL} {server}"));
+            servers.insert(server);
+        }
         jobs.push(job);
     }
     if tier >= Tier::Interop && !jobs.is_empty() {
-        let mut command = supervisor::command(Priority::Normal, shell::this_program());
-        command.args([INSTALL, &tier.to_string()]).envs(environment);
-        let mut install = Job::new(format!("{INSTALL} {tier}"), tier, command, Expected::Success);
-        install.locks.insert(INSTALL.to_owned());
-        jobs.insert(0, install);
+        // Their lock keeps them in this order.
+        let common = tier.to_string();
+        let names = std::iter::once(common.as_str()).chain(servers);
+        jobs.splice(..0, names.map(|name| install_job(name, tier, &environment)));
     }
     Ok(jobs)
+}
+
+fn install_job(name: &str, tier: Tier, environment: &Environment) -> Job {
+    let mut command = supervisor::command(Priority::Normal, shell::this_program());
+    command.args([INSTALL, name]).envs(environment.iter().cloned());
+    let mut job = Job::new(format!("{INSTALL} {name}"), tier, command, Expected::Success);
+    job.locks.insert(INSTALL.to_owned());
+    job
 }
 
 /// Sorts jobs into the order in which they should start.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::part::Part;
 use super::report::Report;
 use super::suite::Suite;
 use super::tiers::{Rules, Test, Tier};
@@ -74,7 +75,7 @@ fn run_suites(
     let mut jobs = Vec::new();
     for tier in [Tier::Default, Tier::Extended, Tier::Lint, Tier::Interop, Tier::Soak] {
         let own: Vec<Test<'_>> = tests.iter().filter(|test| test.tier == tier).cloned().collect();
-        jobs.extend(plan::jobs(&own, tier)?);
+        jobs.extend(plan::jobs(&own, tier, Part::WHOLE)?);
     }
     super::run_jobs(jobs, report)
 }

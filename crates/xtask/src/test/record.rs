@@ -88,7 +88,7 @@ fn tests() -> Result<Vec<Job>, String> {
     for test in &mut tests {
         test.tier = Tier::Interop;
     }
-    plan::jobs(&tests, Tier::Interop)
+    plan::jobs(&tests, Tier::Interop, super::Part::WHOLE)
 }
 
 fn libraries(source: &Path, release: &Path) -> Result<Vec<Job>, String> {

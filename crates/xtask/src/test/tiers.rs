@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
+use super::install;
 use super::suite::Suite;
 use crate::shell;
 
@@ -159,6 +160,7 @@ fn is_option(word: &str, locks: &[&str]) -> bool {
     match word.split_once('=') {
         Some(("serial", name)) => !name.is_empty(),
         Some(("lock", name)) => locks.contains(&name),
+        Some(("needs", name)) => install::SERVERS.iter().any(|(server, _)| *server == name),
         Some(("kafka", size)) => ["single", "cluster"].contains(&size),
         Some(_) => false,
         None => {

@@ -1,0 +1,37 @@
+# Runs the tier `soak` every week, and for each release. A part that has failed can be run again alone.
+name: soak
+on:
+  schedule: [{ cron: "17 2 * * 6" }]
+  workflow_dispatch:
+  workflow_call:
+
+permissions: { contents: read }
+
+defaults: { run: { shell: bash } }
+
+jobs:
+  soak:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
+    runs-on: ubuntu-24.04
+    container: { image: "rust:bookworm", options: --init }
+    env: { CI: "true" }
+    steps:
+      - uses: actions/checkout@v4
+        # One test builds the runtime of an earlier commit.
+        with: { fetch-depth: 0 }
+      - name: install the toolchain
+        run: |
+          rustup toolchain install
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable, cache: false }
+      - name: install the Debian packages of the tests
+        run: |
+          apt-get update
+          cargo xtask test packages soak | xargs apt-get install --yes --no-install-recommends
+      - run: cargo xtask test soak --part ${{ matrix.part }}/${{ strategy.job-total }}
