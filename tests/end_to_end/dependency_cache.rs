@@ -86,7 +86,7 @@ pub(crate) fn later_projects_compile_no_third_party_crate(_: &mut Scenario) {
     assert!(output.status.success() && !stderr.contains("Compiling tokio"), "{stderr}");
 
     // A damaged archive is reported, not used, and replaced.
-    fs::write(&archive, &content[..content.len() / 2 + 1]).expect("the cache is writable");
+    fs::write(&archive, &content[..=content.len() / 2]).expect("the cache is writable");
     let fourth = home.project("fourth");
     let built = home.build(&fourth, &[]).expect_code(0);
     binary::assert_contains(&built.stderr, &["compiled dependencies", "cannot be reused"]);

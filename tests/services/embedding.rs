@@ -46,6 +46,7 @@ pub(crate) fn several_services_share_a_process_and_leave_nothing_behind() {
     counts::create_topics(&cluster);
     let variables = [("TOPOLOGY_STATE_DIR", &*state.path().to_string_lossy())];
     let mut application = Service::start("application", &cluster, &variables);
+    application.wait_for("round done", 1);
     application.wait_for("round done", 2);
     assert_eq!(application.wait_exit(), 0, "{}", application.output());
     assert_eq!(application.output().trim(), "round done\nround done", "no tracing subscriber is installed");
