@@ -16,6 +16,7 @@ mod names;
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use topology::internal::compatibility::PackageChanges;
 use topology::internal::ir::{Language, Topology};
 
@@ -89,7 +90,7 @@ fn packaged_files(topology: &Topology, ecosystem: Ecosystem, generated: &[File])
     };
     let files = generated.iter().filter(|file| file.ownership == Ownership::Generated);
     let files = files.filter(|file| prefixes.iter().any(|prefix| file.path.starts_with(prefix.as_str())));
-    files.map(|file| (file.path.clone(), file.text.clone())).collect()
+    files.map(|file| (file.path.clone(), file.text.clone())).collect_map()
 }
 
 /// The names by which callers depend on a package and import it. The files have them with their defaults applied.

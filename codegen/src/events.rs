@@ -52,6 +52,7 @@ mod runtime_version;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Topology;
 
 use crate::file::File;
@@ -81,7 +82,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let roots: BTreeSet<_> = topology.schemas.iter().filter_map(topology::internal::ir::Schema::avro_root).collect();
     let contracts = topology.schemas().filter(|(id, _)| contract::has_references(topology, *id));
     let contracts: BTreeMap<_, _> =
-        contracts.filter_map(|(id, schema)| Some((schema.avro_root()?, contract::of(topology, id)))).collect();
+        contracts.filter_map(|(id, schema)| Some((schema.avro_root()?, contract::of(topology, id)))).collect_map();
     let mut others = catalog.root(topology);
     others.extend((!is_vendored(topology)).then(runtime_version::check));
     let source = Source {

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use topology::internal::ir::Topology;
@@ -46,7 +47,7 @@ pub fn names(lock: &str) -> BTreeMap<String, String> {
 fn section(lock: &str, name: &str) -> BTreeMap<String, String> {
     let lock: serde_json::Value = serde_json::from_str(lock).unwrap_or_default();
     let entries = lock[name].as_object().into_iter().flatten();
-    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect_map()
 }
 
 /// Whether the generator wrote a file: the file starts with the header, `lock` lists it with its hash, or it is the
@@ -77,10 +78,10 @@ pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
     let lock = Lock {
         version: 1,
         generator: env!("CARGO_PKG_VERSION"),
-        schemas: topology.schemas.iter().map(|node| (node.name.as_str(), fingerprint(topology, node))).collect(),
+        schemas: topology.schemas.iter().map(|node| (node.name.as_str(), fingerprint(topology, node))).collect_map(),
         names: topology::internal::rust::recorded(topology),
         files: crate::vendor::hashes(files),
-        scaffolds: of_services.map(|file| (file.path.as_str(), sha256(&file.text))).collect(),
+        scaffolds: of_services.map(|file| (file.path.as_str(), sha256(&file.text))).collect_map(),
     };
     let mut text = serde_json::to_string_pretty(&lock).expect("maps of strings are JSON");
     text.push('\n');

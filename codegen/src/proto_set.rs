@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 use schema::Document;
+use schema::internal::CollectMap as _;
 use schema::protobuf::FileDescriptor;
 use topology::internal::ir::{Schema, SchemaFile, SchemaId, Topology};
 use topology::internal::rust::{NameKey, NameScope};
@@ -72,7 +73,7 @@ struct Linking<'t> {
 
 impl<'t> ProtoSet<'t> {
     pub(crate) fn new(topology: &'t Topology) -> Self {
-        let schemas = topology.schemas.iter().map(|schema| (schema.source, schema)).collect();
+        let schemas = topology.schemas.iter().map(|schema| (schema.source, schema)).collect_map();
         let mut set = Self { schemas, versions: topology.pinned_files(), ..Self::default() };
         for (id, schema) in topology.schemas() {
             let Document::Protobuf(document) = &*schema.document else { continue };
@@ -312,7 +313,7 @@ impl Linking<'_> {
             let declaring = of_message.or_else(|| Some(pool.get_enum_by_name(name)?.parent_file()))?;
             Some((name.to_owned(), *self.indexes.get(declaring.name())?))
         };
-        used_types(&mut descriptor).into_iter().filter_map(target).collect()
+        used_types(&mut descriptor).into_iter().filter_map(target).collect_map()
     }
 }
 

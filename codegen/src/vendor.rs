@@ -14,6 +14,8 @@ pub(crate) mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use crate::file::File;
 use crate::internal::languages::layout::PYTHON_SOURCES;
 use crate::internal::lock::sha256;
@@ -44,11 +46,11 @@ pub(crate) fn git_attributes(files: &[File]) -> Option<File> {
 ///
 /// A file without the header keeps its own entry, because nothing else shows that the generator may delete it.
 pub(crate) fn hashes(files: &[File]) -> BTreeMap<&str, String> {
-    let sorted: BTreeMap<&str, &str> = files.iter().map(|file| (file.path.as_str(), file.text.as_str())).collect();
+    let sorted: BTreeMap<&str, &str> = files.iter().map(|file| (file.path.as_str(), file.text.as_str())).collect_map();
     let mut texts: BTreeMap<&str, String> = BTreeMap::new();
     for (path, text) in sorted {
         let has_header = text.lines().next().is_some_and(|line| line.ends_with(HEADER));
         texts.entry(vendored_folder(path).filter(|_| has_header).unwrap_or(path)).or_default().push_str(text);
     }
-    texts.into_iter().map(|(path, text)| (path, sha256(&text))).collect()
+    texts.into_iter().map(|(path, text)| (path, sha256(&text))).collect_map()
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::surface::Ecosystem;
 use crate::file::File;
 use crate::internal::lock;
@@ -19,7 +21,7 @@ impl Names {
             let (declared, _file) = owner.split_once(" in ")?;
             Some((entry, declared.to_owned()))
         });
-        Self(owners.collect())
+        Self(owners.collect_map())
     }
 
     /// Each name that is gone, or belongs to another type.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::Format;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{ChoiceId, Payload, SchemaId, SchemaKind, Side, Topology};
 use topology::internal::rust::ident::{allocate, upper_camel_case};
 use topology::internal::rust::json::Kind;
@@ -97,7 +98,7 @@ impl Catalog {
         let views = allocate(&idents, |name| format!("{name}View"), &names.iter().cloned().collect());
         let place = |names: &[String]| {
             let paths = names.iter().map(|name| below(&self.modules[2], &[], name));
-            choices.iter().map(|(choice, _)| *choice).zip(paths).collect()
+            choices.iter().map(|(choice, _)| *choice).zip(paths).collect_map()
         };
         (self.choices, self.choice_views) = (place(&names), place(&views));
     }

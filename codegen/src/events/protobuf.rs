@@ -25,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost_build::{Config, Module};
 use prost_types::FileDescriptorProto;
 use quote::quote;
+use schema::internal::CollectMap as _;
 use syn::{Item, ItemMod, parse_quote};
 use topology::internal::ir::{Schema, SchemaId, SchemaKind, Topology};
 
@@ -60,7 +61,7 @@ impl Protobuf {
     /// well-known types.
     pub(crate) fn new(topology: &Topology, well_known: &str) -> Self {
         let set = ProtoSet::new(topology);
-        let by_path: BTreeMap<&str, usize> = set.files.iter().map(|file| file.path.as_str()).zip(0..).collect();
+        let by_path: BTreeMap<&str, usize> = set.files.iter().map(|file| file.path.as_str()).zip(0..).collect_map();
         let files: Vec<_> = by_path.into_values().map(|file| set.descriptor(file, Placement::Declared)).collect();
         let roots = set.roots.iter().filter_map(|(id, file)| {
             Some((*id, set.generated_name(*file, &topology.record_name(*id)?, Placement::Declared)))
@@ -74,7 +75,7 @@ impl Protobuf {
         // Keys and values must be local types. Those of `prost-types` are foreign, and some are not structs.
         let known =
             files.iter().filter(|file| has_known_records && names::is_well_known(file.package())).cloned().collect();
-        let mut protobuf = Self { roots: roots.collect(), well_known: well_known.to_owned(), ..Self::default() };
+        let mut protobuf = Self { roots: roots.collect_map(), well_known: well_known.to_owned(), ..Self::default() };
         protobuf.add(files, Origin::Linked, &versions);
         protobuf.add(known, Origin::Generated, &versions);
         protobuf

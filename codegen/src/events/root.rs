@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Topology;
 use topology::internal::rust::{NameKey, NameScope, RustTypes, TypePath, avro_file, locked_types, paths_mut};
 
@@ -23,7 +24,7 @@ pub(crate) fn names(topology: &Topology) -> (RustTypes, Catalog) {
 
 /// Each type with its schema file. The enum of a topic with several schemas has the manifest instead.
 fn files<'a>(topology: &'a Topology, types: &'a RustTypes, catalog: &'a Catalog) -> Vec<(&'a TypePath, &'a str)> {
-    let mut files: BTreeMap<&TypePath, &str> = catalog.paths().map(|path| (path, "the manifest")).collect();
+    let mut files: BTreeMap<&TypePath, &str> = catalog.paths().map(|path| (path, "the manifest")).collect_map();
     for (id, schema) in topology.schemas() {
         files.extend(catalog.schema(id).zip(topology.files.get(&schema.source).map(|file| file.path.as_str())));
     }

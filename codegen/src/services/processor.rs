@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
+use schema::internal::CollectMap as _;
 use syn::parse_quote;
 use topology::internal::compatibility::{TableLookup, table_lookups};
 use topology::internal::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
@@ -67,7 +68,7 @@ fn library(
     let globals = service.processor().map(Processor::globals).unwrap_or_default();
     let globals = globals.into_iter().map(|topic| names.constant(topic));
     let sinks: BTreeMap<TopicId, _> =
-        service.writes().map(|topic| (topic.value, names.constant(topic.value))).collect();
+        service.writes().map(|topic| (topic.value, names.constant(topic.value))).collect_map();
     let sinks = sinks.into_values();
     let standby = service.processor().and_then(|processor| processor.standby).map(|_| quote!(.standby()));
     let globals_on_disk =

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use monitoring::messages::DETAILS;
 use monitoring::search::TRANSACTION;
 use provision::GroupStatus;
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use serde_json::Value;
 use topology::internal::ir::Topology;
@@ -48,7 +49,7 @@ impl<'a> Readers<'a> {
         listing_problem: Option<&String>,
     ) -> Self {
         let polled = groups.as_deref().unwrap_or_default();
-        let mut topics: BTreeMap<&str, BTreeMap<_, _>> = topics.map(|topic| (topic, BTreeMap::new())).collect();
+        let mut topics: BTreeMap<&str, BTreeMap<_, _>> = topics.map(|topic| (topic, BTreeMap::new())).collect_map();
         for (topic, group) in topology.into_iter().flat_map(subscriptions) {
             if let Some(readers) = topics.get_mut(topic.as_str()) {
                 readers.insert(group.clone(), polled.iter().find(|status| status.group == group));

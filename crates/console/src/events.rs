@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use monitoring::Sample;
 use provision::GroupStatus;
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 
 use crate::history::DAY_MS;
@@ -87,7 +88,7 @@ pub(crate) fn changes<'a>(at_ms: u64, before: &'a Sample, after: &'a Sample) -> 
         sample.processes.iter().flat_map(|status| &status.processes).map(|process| &process.record)
     };
     let started: BTreeMap<&String, u64> =
-        processes(before).filter_map(|old| Some((&old.name, old.started_at?))).collect();
+        processes(before).filter_map(|old| Some((&old.name, old.started_at?))).collect_map();
     let restarts = processes(after).filter_map(move |record| {
         let at_ms = record.started_at.filter(|at| started.get(&record.name).is_some_and(|earlier| earlier != at))?;
         // The restart of a broker or the registry concerns every service.
@@ -95,7 +96,7 @@ pub(crate) fn changes<'a>(at_ms: u64, before: &'a Sample, after: &'a Sample) -> 
         Some(Event { at_ms, kind: EventKind::Restart, subject, text: format!("{} restarted", record.name) })
     });
     let groups = |sample: &'a Sample| sample.groups.iter().flatten().filter(|status| status.problem.is_none());
-    let earlier: BTreeMap<&String, &GroupStatus> = groups(before).map(|status| (&status.group, status)).collect();
+    let earlier: BTreeMap<&String, &GroupStatus> = groups(before).map(|status| (&status.group, status)).collect_map();
     let rebalances = groups(after).filter_map(move |new| {
         let old = earlier.get(&new.group)?;
         let is_rebalancing = |status: &GroupStatus| status.state.contains("Rebalanc") || status.state == "Reconciling";

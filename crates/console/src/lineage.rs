@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use topology::internal::ir::{FailureRole, Join, Operation, Service, TopicId, Topology};
 
@@ -83,7 +84,7 @@ pub(crate) fn topics(
 /// The topic `start` and its downstream topics, or all declared topics if `start` is empty. Upstream topics come first.
 fn lineage(topology: &Topology, start: &str) -> Vec<LineageTopic> {
     let starts = topology.topics().filter(|(_, topic)| start.is_empty() || topic.name.as_str() == start);
-    let mut reached: Reached = starts.map(|(id, _)| (id, BTreeSet::new())).collect();
+    let mut reached: Reached = starts.map(|(id, _)| (id, BTreeSet::new())).collect_map();
     // A lineage can have cycles, so this repeats until nothing is added.
     loop {
         let before = reached.clone();
@@ -159,7 +160,8 @@ fn failure_topics(topology: &Topology, service: &Service, reached: &Reached) -> 
 
 /// Sorts the reached topics topologically, beginning at `start`. Topics in a cycle keep their manifest order.
 fn upstream_first(topology: &Topology, reached: &Reached, start: &str) -> Vec<TopicId> {
-    let mut inputs: BTreeMap<TopicId, BTreeSet<TopicId>> = reached.keys().map(|id| (*id, BTreeSet::new())).collect();
+    let mut inputs: BTreeMap<TopicId, BTreeSet<TopicId>> =
+        reached.keys().map(|id| (*id, BTreeSet::new())).collect_map();
     for service in &topology.services {
         for written in service.writes().filter(|written| topology[written.value].name.as_str() != start) {
             inputs.entry(written.value).and_modify(|inputs| inputs.extend(service.reads().map(|read| read.value)));

@@ -9,6 +9,7 @@ mod traffic;
 use std::collections::{BTreeMap, BTreeSet};
 
 use provision::GroupStatus;
+use schema::internal::CollectMap as _;
 use topology::internal::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overlay, data_flow};
 use topology::internal::ir::{Connector, Service, Topology};
 use topology::name::{GroupId, TopicName};
@@ -34,9 +35,9 @@ impl LiveGraph {
         let (mut graph, mut overlay) = (data_flow(topology), Overlay::default());
         graph.title = format!("{}: live view", topology.name);
         let services: BTreeMap<&str, &Service> =
-            topology.services.iter().map(|service| (service.name.as_str(), service)).collect();
+            topology.services.iter().map(|service| (service.name.as_str(), service)).collect_map();
         let connectors: BTreeMap<&str, &Connector> =
-            topology.existing_connectors().map(|connector| (connector.name.as_str(), connector)).collect();
+            topology.existing_connectors().map(|connector| (connector.name.as_str(), connector)).collect_map();
         let (mut topics, mut groups) = (BTreeMap::new(), BTreeMap::new());
         for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
             let (name, entry) = (node.label[0].as_str(), overlay.node(&node.id));
@@ -107,7 +108,8 @@ impl LiveGraph {
         undeclared_topics: &[Node],
     ) -> Vec<Node> {
         let topics = self.graph.nodes().chain(undeclared_topics).filter(|node| node.kind == NodeKind::Topic);
-        let topics: BTreeMap<String, String> = topics.map(|node| (node.label[0].clone(), node.id.clone())).collect();
+        let topics: BTreeMap<String, String> =
+            topics.map(|node| (node.label[0].clone(), node.id.clone())).collect_map();
         let declared: BTreeSet<&str> =
             topology.services.iter().filter_map(|service| service.group().map(GroupId::as_str)).collect();
         let is_undeclared = |status: &&GroupStatus| {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 
 use crate::prometheus::SampleLine;
@@ -34,7 +35,7 @@ pub(crate) fn read(text: &str) -> BTreeMap<String, MetricTotal> {
         let Some(sums) = totals.remove(&format!("{name}_sum")) else { continue };
         let counts = totals.remove(&format!("{name}_count")).unwrap_or_default().values;
         let means = sums.values.into_iter().filter_map(|(part, sum)| Some((part.clone(), sum / counts.get(&part)?)));
-        totals.entry(name).or_default().values = means.collect();
+        totals.entry(name).or_default().values = means.collect_map();
     }
     for total in totals.values_mut() {
         total.values.retain(|_, value| value.is_finite() && *value != 0.0);

@@ -16,6 +16,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use monitoring::InstanceScrape;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Topology;
 
 pub(crate) use self::exposition::{Counter, Counts, Exposition};
@@ -43,7 +44,7 @@ impl Instances {
         let previous = std::mem::take(&mut self.0).into_iter();
         let mut known: BTreeMap<(String, String), Instance> = previous
             .flat_map(|(service, all)| all.into_iter().map(move |one| ((service.clone(), one.name.clone()), one)))
-            .collect();
+            .collect_map();
         scrapes.sort_by(|one, other| one.instance.cmp(&other.instance));
         for scrape in scrapes {
             let (key, at_ms) = ((scrape.service.clone(), scrape.instance.clone()), scrape.at_ms);

@@ -6,6 +6,7 @@ mod security;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde_json::{Map, Value, json};
 use topology::internal::ir::{
     Cluster, Connector, Environment, ExternalCluster, Granted, Payload, Registry, SchemaId, SchemaKind,
@@ -247,7 +248,7 @@ fn reference(topology: &Topology, id: SchemaId) -> Value {
 fn used_schemas(topology: &Topology) -> BTreeMap<SchemaId, String> {
     let sides =
         topology.existing_topics().flat_map(|topic| [topic.payload(Side::Key).value, topic.payload(Side::Value).value]);
-    sides.flat_map(|payload| topology.schemas_of(payload)).map(|id| (id, topology[id].name.to_string())).collect()
+    sides.flat_map(|payload| topology.schemas_of(payload)).map(|id| (id, topology[id].name.to_string())).collect_map()
 }
 
 fn schema(topology: &Topology, id: SchemaId) -> Value {

@@ -9,6 +9,7 @@ mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{ConfigText, Connect, ConnectProvider, Connector, Environment, Topology};
 use topology::template::Template;
 
@@ -170,7 +171,7 @@ impl<'t> Workers<'t> {
     /// The configuration of a connector, except for `name`.
     pub(crate) fn connector_config(self, connector: &Connector, addresses: (&str, &str)) -> BTreeMap<String, String> {
         let config = self.topology.connector_config(connector).into_iter();
-        let mut config: BTreeMap<_, _> = config.map(|(key, text)| (key, self.value(&text, addresses))).collect();
+        let mut config: BTreeMap<_, _> = config.map(|(key, text)| (key, self.value(&text, addresses))).collect_map();
         config.extend(self.secret_references(Some(connector)));
         config
     }

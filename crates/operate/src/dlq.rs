@@ -13,6 +13,7 @@ use records::headers::Header;
 use records::partitions::PartitionId;
 use records::read::Range;
 use records::{Partitions, Place, Record, timestamp};
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use topology::internal::ir::{Connector, Service};
@@ -171,7 +172,7 @@ impl<'c> DeadLetterQueue<'c> {
             ))
             .help("give the sink a topic of its own under `dead_letters`; nothing was deleted"));
         }
-        let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
+        let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect_map();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
     }
 

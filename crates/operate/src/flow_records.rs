@@ -8,6 +8,7 @@ use records::partitions::PartitionId;
 use records::read::Range;
 use records::write::NewRecord;
 use records::{Cluster, Partitions, Writer};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Service, Topology};
 
 use crate::failure::Failure;
@@ -54,7 +55,7 @@ pub(crate) async fn last(cluster: &Cluster, changelogs: Vec<String>) -> LastFlow
     };
     tokio::time::timeout(READ_TIMEOUT, search_all).await.ok();
     let records: BTreeMap<String, FlowRecord> =
-        searches.into_iter().filter_map(|(topic, search)| Some((topic, search.record()?))).collect();
+        searches.into_iter().filter_map(|(topic, search)| Some((topic, search.record()?))).collect_map();
     unread.retain(|topic| !records.contains_key(topic));
     LastFlows { records, unread }
 }
@@ -104,7 +105,7 @@ async fn search(
             let offsets = searches.get_mut(&partition.0)?.next_range()?;
             Some((partition.clone(), Range { from: offsets.start, to: Some(offsets.end) }))
         };
-        let ranges: BTreeMap<PartitionId, Range> = partitions.iter().filter_map(next).collect();
+        let ranges: BTreeMap<PartitionId, Range> = partitions.iter().filter_map(next).collect_map();
         if ranges.is_empty() {
             return Ok(());
         }

@@ -4,6 +4,7 @@
 //! signal.
 
 use std::future::Future;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
@@ -15,7 +16,17 @@ use crate::failure::Failure;
 
 /// Runs a future on a new runtime until it completes or SIGINT, SIGTERM or SIGHUP arrives.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    runtime()?.block_on(until_signal(future))
+    let mut outcome = None;
+    drive(Box::pin(async { outcome = Some(future.await) }))?;
+    outcome.unwrap_or_else(|| unreachable!("`drive` fails unless the future has completed"))
+}
+
+/// Takes a trait object, so that Tokio's schedulers are not compiled again for each caller of [`block_on`].
+fn drive(future: Pin<Box<dyn Future<Output = ()> + '_>>) -> Result<(), Failure> {
+    runtime()?.block_on(until_signal(async {
+        future.await;
+        Ok(())
+    }))
 }
 
 /// Like [`block_on`], for a caller that has a runtime.

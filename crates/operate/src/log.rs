@@ -20,6 +20,7 @@ use provision::Connection;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Cluster, Partitions, Reader, Record};
+use schema::internal::CollectMap as _;
 
 use crate::failure::Failure;
 use crate::interrupt;
@@ -58,7 +59,7 @@ pub(crate) fn read_within(
         let offsets = offsets(&partition, bounds);
         (partition, Range { from: offsets.start, to: Some(offsets.end) })
     };
-    let ranges = bounds(partitions, connection)?.into_iter().map(range).collect();
+    let ranges = bounds(partitions, connection)?.into_iter().map(range).collect_map();
     read(&crate::operations::context::cluster(connection), ranges)
 }
 

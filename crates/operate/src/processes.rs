@@ -8,6 +8,7 @@ use launch::folder::Project as StateFolder;
 use launch::proc::identity::Identity;
 use launch::state::{Phase, State};
 use launch::supervisor::{self, Action, Changes};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Environment, EnvironmentSetting, Namespace, Service, Topology};
 
 use crate::event::{Event, Observer};
@@ -95,7 +96,7 @@ pub fn prefix_variables(topology: &Topology) -> BTreeMap<String, String> {
         .chain(topology.prefix_variables())
         .chain(topology.key_versions_variable())
         .map(|(name, value)| (name.to_owned(), value))
-        .collect()
+        .collect_map()
 }
 
 /// Converts an error of `launch`. `message` names the operation that failed.

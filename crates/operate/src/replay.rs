@@ -3,12 +3,11 @@
 //! An open-ended replay rewinds the committed offsets. That cannot replay a bounded range, because the service would
 //! not stop at the end of the range, so its records are copied to the service's retry topic instead.
 
-use std::collections::BTreeMap;
-
 use records::copy::Copier;
 use records::dlq_headers::retry_record;
 use records::read::Range;
 use records::{Point, Writer};
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use topology::internal::ir::Service;
 
@@ -104,7 +103,7 @@ pub fn range(
 
 async fn copy(context: &ClusterContext, group: &Group, ranges: &[PartitionRange]) -> Result<usize, Failure> {
     let ranges = ranges.iter().map(|it| ((it.topic.clone(), it.partition), Range { from: it.from, to: Some(it.to) }));
-    let mut copier = Copier::new(log::read(&context.cluster, ranges.collect::<BTreeMap<_, _>>())?);
+    let mut copier = Copier::new(log::read(&context.cluster, ranges.collect_map())?);
     let (writer, retry, mut count) = (Writer::connect(&context.cluster)?, group.owner.retry_topic(), 0);
     while let Some(batch) = copier.next(|record| Some(retry_record(record, group.name(), &retry))).await? {
         writer.write(&batch.copies, |_| {}).await?;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Environment, EnvironmentSetting, Service, Setting};
 
 use crate::failure::Failure;
@@ -17,7 +18,7 @@ pub fn require_values<'t>(
 ) -> Result<(), Failure> {
     let mut problems = Vec::new();
     for service in services {
-        let declared: BTreeMap<_, _> = known_settings(environment, service).collect();
+        let declared: BTreeMap<_, _> = known_settings(environment, service).collect_map();
         // A service treats an empty variable as unset.
         let value = |name: &str| declared.get(name).cloned().or_else(|| inherited(name)).filter(|it| !it.is_empty());
         for Setting { name, kind, default, .. } in &service.settings {

@@ -30,6 +30,7 @@ pub(crate) mod connector;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 use topology::internal::access::Acl;
 use topology::internal::ir::{Clients, Credentials, Limits};
@@ -229,10 +230,13 @@ impl Applied {
         match self {
             Self::User { credentials, .. } => {
                 let describe = |iterations: &u32| format!("{iterations} iterations");
-                credentials.iter().map(|(mechanism, count)| (mechanism.as_str().to_owned(), describe(count))).collect()
+                credentials
+                    .iter()
+                    .map(|(mechanism, count)| (mechanism.as_str().to_owned(), describe(count)))
+                    .collect_map()
             }
             Self::Quota { limits } => {
-                limits.iter().map(|(usage, limit)| (usage.as_str().to_owned(), limit.to_string())).collect()
+                limits.iter().map(|(usage, limit)| (usage.as_str().to_owned(), limit.to_string())).collect_map()
             }
             Self::Connector(definition) => definition.settings(),
         }

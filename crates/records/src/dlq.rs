@@ -8,6 +8,7 @@ use rdkafka::client::DefaultClientContext;
 use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::topic_partition_list::TopicPartitionListElem;
 use rdkafka::{Offset, TopicPartitionList};
+use schema::internal::CollectMap as _;
 
 use crate::cluster::{Cluster, Error, REQUEST_TIMEOUT};
 use crate::copy::Original;
@@ -44,7 +45,7 @@ impl DeadLetterQueue {
     /// The current offset range of each partition.
     pub fn ranges(&self) -> BTreeMap<PartitionId, Range> {
         let range = |bounds: &Bounds| Range { from: bounds.first, to: Some(bounds.end) };
-        self.bounds.iter().map(|(partition, bounds)| (partition.clone(), range(bounds))).collect()
+        self.bounds.iter().map(|(partition, bounds)| (partition.clone(), range(bounds))).collect_map()
     }
 
     /// Whether a dead letter was replayed.

@@ -1,8 +1,6 @@
 //! Validates JSON values against a JSON Schema, and generates sample values.
 
-use std::error::Error;
-
-use jsonschema::{Retrieve, Uri, Validator};
+use schema::internal::Validator;
 use schema::json_schema::Document;
 use serde_json::{Map, Value};
 
@@ -17,40 +15,19 @@ pub(crate) struct SchemaValidator(Validator);
 
 impl SchemaValidator {
     pub(crate) fn new(document: &Document) -> Result<Self, ValidationError> {
-        let source = document.source();
-        let texts =
-            source.references.iter().map(|reference| (reference.name.to_string(), json(&reference.text))).collect();
-        let options = jsonschema::options().with_retriever(ReferenceRetriever { texts }).should_validate_formats(true);
-        let validator = options.build(&json(&source.text));
+        let validator = Validator::new(document);
         validator.map(Self).map_err(|error| ValidationError::new(format!("the schema cannot be used: {error}")))
     }
 
     /// Validates a value, and reports the first error.
     pub(crate) fn check(&self, value: &Value) -> Result<(), ValidationError> {
-        let Some(error) = self.0.iter_errors(value).next() else { return Ok(()) };
-        let place = error.instance_path().as_str().trim_start_matches('/').replace('/', ".");
-        Err(ValidationError::at(place, error.to_string()))
+        let Some((pointer, message)) = self.0.first_error(value) else { return Ok(()) };
+        Err(ValidationError::at(pointer.trim_start_matches('/').replace('/', "."), message))
     }
 }
 
 fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
-}
-
-/// The referenced schemas, by name.
-struct ReferenceRetriever {
-    texts: Vec<(String, Value)>,
-}
-
-impl Retrieve for ReferenceRetriever {
-    fn retrieve(&self, uri: &Uri<String>) -> Result<Value, Box<dyn Error + Send + Sync>> {
-        // The validator has resolved a relative name against the schema's base URI.
-        let is_match = |name: &str| uri.as_str() == name || uri.as_str().ends_with(&format!("/{name}"));
-        let found = self.texts.iter().find(|(name, _)| is_match(name));
-        found
-            .map(|(_, text)| text.clone())
-            .ok_or_else(|| format!("the schema references `{uri}`, which was not provided").into())
-    }
 }
 
 /// Generates a sample, which may be invalid: patterns and most schema combinations are not supported.

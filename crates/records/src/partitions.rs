@@ -11,6 +11,7 @@ use rdkafka::metadata::MetadataPartition;
 use rdkafka::topic_partition_list::TopicPartitionListElem;
 use rdkafka::types::RDKafkaErrorCode;
 use rdkafka::{Offset, TopicPartitionList};
+use schema::internal::CollectMap as _;
 
 use crate::cluster::{Cluster, Error, ErrorCollector, REQUEST_TIMEOUT};
 use crate::point::Point;
@@ -89,7 +90,7 @@ impl Partitions {
             let end = *end.get(&partition)?;
             Some((partition, Bounds { first, end }))
         });
-        Ok(bounds.collect())
+        Ok(bounds.collect_map())
     }
 
     /// For each partition, the offset of the first record at or after a timestamp, or the end offset if there is none.
@@ -127,7 +128,7 @@ impl Partitions {
             };
             (partition.clone(), offset.clamp(bounds.first, bounds.end))
         });
-        Ok(resolved.collect())
+        Ok(resolved.collect_map())
     }
 
     fn offsets(&self, partitions: &[PartitionId], time: i64) -> Result<BTreeMap<PartitionId, i64>, Error> {
@@ -152,7 +153,7 @@ impl Partitions {
             let partition = (element.topic().to_owned(), element.partition());
             (partition, element.offset().to_raw().unwrap_or(LATEST))
         };
-        Ok(response.elements().into_iter().map(offset).collect())
+        Ok(response.elements().into_iter().map(offset).collect_map())
     }
 
     fn list_offsets(&self, partitions: &TopicPartitionList) -> Result<TopicPartitionList, KafkaError> {

@@ -15,6 +15,7 @@
 //!
 //! This crate performs no I/O. Generated code does not depend on it, so services do not have to compile it.
 
+mod collect;
 pub mod span;
 pub mod json;
 pub mod finding;
@@ -40,7 +41,9 @@ pub use span::{Place, Span};
 /// For the crates of this workspace. It may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::collect::CollectMap;
     pub use crate::json_schema::logical::{LogicalType, LogicalTypeError};
+    pub use crate::json_schema::validator::Validator;
 }
 
 // The earlier name of a released module.

@@ -77,6 +77,7 @@ use connector::Connectors;
 use fields::Fields;
 use include::Included;
 use presence::Environments;
+use schema::internal::CollectMap as _;
 use section::Roots;
 use service::Services;
 
@@ -166,7 +167,7 @@ fn resolve_with(
         name,
         runtime,
         runtime_dependency,
-        includes: included.iter().map(|file| (file.source, file.named)).collect(),
+        includes: included.iter().map(|file| (file.source, file.named)).collect_map(),
         environments,
         schemas,
         files,

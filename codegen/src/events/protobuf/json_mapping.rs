@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
+use schema::internal::CollectMap as _;
 use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Type, parse_quote};
 
 use super::names::NamedField;
@@ -26,7 +27,7 @@ impl SerdeSupport<'_> {
     /// Appends Serde support after each type, and records the `prost-types` messages that it contains.
     pub(super) fn append_impls(&self, items: &mut Vec<Item>, known: &mut BTreeSet<String>) {
         let names = super::full_names(items);
-        let one_ofs: BTreeMap<String, ItemEnum> = items.iter().flat_map(one_ofs).collect();
+        let one_ofs: BTreeMap<String, ItemEnum> = items.iter().flat_map(one_ofs).collect_map();
         for item in std::mem::take(items) {
             let impls = match &item {
                 Item::Struct(message) => {
@@ -169,7 +170,7 @@ fn aliases(fields: &[NamedField]) -> BTreeMap<String, Vec<String>> {
         let own = is_free.then(|| field.name.clone());
         (field.json.clone(), std::iter::once(field.json.clone()).chain(own).collect())
     };
-    fields.iter().map(|field| names(field, taken.insert(&field.name))).collect()
+    fields.iter().map(|field| names(field, taken.insert(&field.name))).collect_map()
 }
 
 fn entry(names: &[String], ident: &syn::Ident, form: Option<&TokenStream>) -> Entry {

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
+use schema::internal::CollectMap as _;
 
 use super::case::{camel, snake, variant};
 
@@ -121,7 +122,7 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
     let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_well_known(file.package());
     let mut names = Names::default();
     let packages: BTreeMap<String, String> =
-        files.iter().map(|file| (file.package().to_owned(), package(file.package()))).collect();
+        files.iter().map(|file| (file.package().to_owned(), package(file.package()))).collect_map();
     let mut originals: BTreeMap<usize, (String, String)> = BTreeMap::new();
     let mut scopes: BTreeMap<(usize, Vec<String>), Scope> = BTreeMap::new();
     let mut modules: BTreeSet<Vec<String>> = BTreeSet::new();

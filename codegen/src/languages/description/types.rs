@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use schema::Format;
 use schema::avro::{self, FixedLogical, Logical, NamedKind};
-use schema::internal::LogicalType;
+use schema::internal::{CollectMap as _, LogicalType};
 use schema::json::Json;
 use topology::internal::ir::{SchemaId, SchemaKind, Topology};
 use topology::internal::rust::json::{self, Shape};
@@ -141,7 +141,7 @@ type AvroIds = BTreeMap<avro::TypeId, DefinitionId>;
 
 impl<'t> Types<'t> {
     pub(super) fn new(topology: &'t Topology) -> Self {
-        let ids: AvroIds = topology.avro.iter().map(|(id, _)| id).zip(0..).collect();
+        let ids: AvroIds = topology.avro.iter().map(|(id, _)| id).zip(0..).collect_map();
         let json = topology.json_types();
         let of_avro = topology.avro.iter().map(|(_, named)| avro_definition(named, &ids));
         let of_avro = of_avro.zip(topology.avro.iter()).map(|(definition, (id, _))| match topology.avro.wrapped(id) {
@@ -154,7 +154,7 @@ impl<'t> Types<'t> {
             SchemaKind::Json { .. } => Some((id, ids.len() + json.root_id(id)?)),
             SchemaKind::Protobuf { .. } => None,
         });
-        Self { definitions: of_avro.chain(of_json).collect(), roots: roots.collect() }
+        Self { definitions: of_avro.chain(of_json).collect(), roots: roots.collect_map() }
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto};
+use schema::internal::CollectMap as _;
 use topology::internal::rust::NameKey;
 
 use super::names;
@@ -152,7 +153,7 @@ fn value_names(declared: &EnumDescriptorProto, enum_name: &str) -> BTreeMap<Stri
         numbers.insert(key(&name), value.number());
         (value.name().to_owned(), name)
     };
-    declared.value.iter().map(name).collect()
+    declared.value.iter().map(name).collect_map()
 }
 
 /// A message with its full name and its path in the source information.

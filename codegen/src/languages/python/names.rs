@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Topology;
 use topology::internal::rust::NameScope;
 use topology::internal::rust::ident::{allocate, snake_case, type_name};
@@ -50,7 +51,7 @@ impl<'d> Names<'d> {
             package: package(topology),
             definitions,
             json_notations: json_notations(topology),
-            protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect(),
+            protobuf: declared.iter().map(protobuf::Declaration::full_name).zip(messages).collect_map(),
             schemas: unique(description.schemas.iter().map(|it| it.name), constant, &[]),
             topics: unique(description.topics.iter().map(|it| it.name), |name| lower(name, "topic"), &[]),
             services: unique(description.services.iter().map(|it| it.name), module, &[]),

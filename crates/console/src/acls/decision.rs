@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use provision::internal::Authorization;
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use topology::internal::access::{Acl, Operation, Resource, Right};
 
@@ -30,7 +31,7 @@ pub(crate) fn access<'a>(entries: &[AclEntry<'a>], resource: Resource, name: &st
     let everyone = by_principal.get(Acl::ANY_PRINCIPAL).cloned().unwrap_or_default();
     let evaluate = |(principal, acls): (&'a str, Vec<AclEntry<'a>>)| {
         let decide = |operation| decide(acls.iter().chain(&everyone), principal, &Right::of(resource, name, operation));
-        let operations = operations(resource).iter().map(|operation| (*operation, decide(*operation))).collect();
+        let operations = operations(resource).iter().map(|operation| (*operation, decide(*operation))).collect_map();
         PrincipalAccess { principal, operations, acls }
     };
     by_principal.into_iter().map(evaluate).collect()

@@ -7,6 +7,7 @@ use provision::desired::DesiredTopic;
 use provision::observed::{EffectiveSetting, ObservedTopic, SettingSource};
 use provision::plan::KEPT_CONFIG;
 use provision::setting::same_value;
+use schema::internal::CollectMap as _;
 
 use crate::ui::{self, Table, Tone, View, units};
 
@@ -90,7 +91,7 @@ fn rows<'a>(
     ];
     let wanted = declared.into_iter().flat_map(|declared| declared.config.keys()).map(|name| (name.as_str(), None));
     let all: BTreeMap<&str, Option<&EffectiveSetting>> =
-        wanted.chain(settings.iter().map(|setting| (setting.name.as_str(), Some(setting)))).collect();
+        wanted.chain(settings.iter().map(|setting| (setting.name.as_str(), Some(setting)))).collect_map();
     rows.extend(
         all.into_iter().map(|(name, effective)| Row {
             name,

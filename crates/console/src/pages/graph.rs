@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::response::Html;
 use maud::{Markup, PreEscaped, html};
+use schema::internal::CollectMap as _;
 use topology::internal::graph::{Edge, Health, Mark, Node, NodeKind, NodeOverlay};
 
 use crate::live::LiveGraph;
@@ -51,7 +52,7 @@ pub(crate) fn graph(view: &View, polled: &PolledState, live: &LiveGraph, diagram
 
 /// The diagram's content as a table, with the least healthy nodes first.
 fn table(view: &View, live: &LiveGraph) -> Markup {
-    let nodes: BTreeMap<&str, &Node> = live.graph.nodes().map(|node| (node.id.as_str(), node)).collect();
+    let nodes: BTreeMap<&str, &Node> = live.graph.nodes().map(|node| (node.id.as_str(), node)).collect_map();
     let mut inputs: BTreeMap<&str, Vec<(&Node, &Edge)>> = BTreeMap::new();
     let mut outputs = inputs.clone();
     for edge in &live.graph.edges {

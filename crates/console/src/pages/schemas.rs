@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Html;
 use maud::{Markup, html};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Side, Topology};
 
 pub(crate) use diff::diff;
@@ -50,7 +51,7 @@ pub(crate) fn subjects(
                 (name.as_str(), subject.compatibility.unwrap_or(registry.compatibility).to_string())
             })
         })
-        .collect();
+        .collect_map();
     let mut rows = subjects.clone();
     for row in rows.iter_mut().filter(|row| row.level.is_none()) {
         row.level = declared.get(row.name.as_str()).cloned();

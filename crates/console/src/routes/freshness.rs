@@ -12,6 +12,7 @@ use axum::http::header;
 use axum::middleware::Next;
 use axum::response::Response;
 use futures_util::{StreamExt as _, stream};
+use schema::internal::CollectMap as _;
 
 use super::Shared;
 use crate::freshness::{Measurement, Source};
@@ -54,7 +55,7 @@ pub(super) async fn track(State(console): Shared, request: Request, next: Next) 
     // The handler sees these results or newer ones, so no age is understated.
     let measurements: BTreeMap<&str, Measurement> = {
         let polled = poller.polled();
-        sources.iter().map(|source| (source.as_str(), polled.freshness.of(*source))).collect()
+        sources.iter().map(|source| (source.as_str(), polled.freshness.of(*source))).collect_map()
     };
     let response = next.run(request).await;
     let is_json = response.headers().get(header::CONTENT_TYPE).is_some_and(|kind| kind == "application/json");

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use crate::prometheus::SampleLine;
 
 /// A counter of the runtime. Each is labelled with a topic or a stage.
@@ -110,7 +112,7 @@ fn counter_key(sample: &SampleLine<'_>) -> Option<(Counter, String)> {
 fn increase<K: Ord + Clone>(now: &BTreeMap<K, f64>, earlier: &BTreeMap<K, f64>) -> Option<BTreeMap<K, f64>> {
     let is_monotonic = earlier.iter().all(|(key, before)| now.get(key).is_some_and(|value| value >= before));
     let difference = |(key, value): (&K, &f64)| (key.clone(), value - earlier.get(key).unwrap_or(&0.0));
-    is_monotonic.then(|| now.iter().map(difference).collect())
+    is_monotonic.then(|| now.iter().map(difference).collect_map())
 }
 
 /// A gauge by topic, stage or changelog, and by partition.

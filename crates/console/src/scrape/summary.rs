@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use serde::Serialize;
 use topology::internal::ir::{Service, StageId, Topology};
 
@@ -114,7 +115,7 @@ pub(crate) fn topics<'t>(topology: &'t Topology, service: &Service) -> (Vec<&'t 
 /// The stage of each changelog topic of a processor.
 fn changelogs(topology: &Topology, service: &Service) -> BTreeMap<String, StageId> {
     let topics = topology.flow_topics(service).into_iter().filter(|topic| topic.role.is_changelog());
-    topics.map(|topic| (topic.name.to_string(), topic.role.stage())).collect()
+    topics.map(|topic| (topic.name.to_string(), topic.role.stage())).collect_map()
 }
 
 /// Returns the scrape time and the value of a stage's lowest watermark, both in seconds since 1970.
@@ -130,6 +131,6 @@ fn watermark(instances: &[Instance], stage: &str) -> Option<(f64, f64)> {
 /// The keys in the selected changelogs. A partition counts once, even if two instances hold it during a rebalance.
 fn keys(instances: &[Instance], is_selected: impl Fn(&str) -> bool) -> Option<f64> {
     let all = instances.iter().filter_map(Instance::metrics).flat_map(|metrics| &metrics.keys);
-    let partitions: BTreeMap<_, _> = all.filter(|((changelog, _), _)| is_selected(changelog)).collect();
+    let partitions: BTreeMap<_, _> = all.filter(|((changelog, _), _)| is_selected(changelog)).collect_map();
     partitions.into_values().copied().reduce(|sum, keys| sum + keys)
 }

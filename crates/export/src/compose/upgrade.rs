@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde_json::Value as Json;
 use topology::internal::ir::{Connect, Namespace, Service};
 use topology::name::ConnectorName;
@@ -208,12 +209,12 @@ impl<'a> Project<'a> {
         scripts
             .flat_map(str::lines)
             .filter_map(|line| line.strip_prefix("create ")?.split_once(" --partitions "))
-            .collect()
+            .collect_map()
     }
 
     fn partitions(self) -> BTreeMap<String, u32> {
         let count = |(name, options): (&str, &str)| Some((name.to_owned(), options.split(' ').next()?.parse().ok()?));
-        self.topics().into_iter().filter_map(count).collect()
+        self.topics().into_iter().filter_map(count).collect_map()
     }
 
     /// The variables that Compose requires.

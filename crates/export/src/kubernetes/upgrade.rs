@@ -11,6 +11,7 @@ mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde_json::Value as Json;
 use topology::internal::ir::{Service, Topology};
 use topology::yaml;
@@ -149,7 +150,7 @@ impl System<'_> {
 
 impl<'a> Comparison<'a> {
     fn new(system: &'a System<'a>, previous: &'a Previous, new: Vec<Object<'a>>) -> Self {
-        let by_name: BTreeMap<_, _> = new.iter().map(|object| ((object.kind, object.name), *object)).collect();
+        let by_name: BTreeMap<_, _> = new.iter().map(|object| ((object.kind, object.name), *object)).collect_map();
         let namespace = system.placement.namespace.map(Namespace::as_str);
         let (mut old, mut removed, mut pairs) = (Vec::new(), Vec::new(), Vec::new());
         for mut object in previous.objects() {

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde_json::{Value, json};
 use topology::internal::ir::{SubjectVersion, Topology, subject_relative_to};
 
@@ -48,7 +49,7 @@ pub(super) fn commands(topology: &Topology, resources: &Resources, parts: &mut V
             referenced.extend(targets(found));
         }
     }
-    let variables: BTreeMap<VersionKey<'_>, usize> = referenced.into_iter().zip(1..).collect();
+    let variables: BTreeMap<VersionKey<'_>, usize> = referenced.into_iter().zip(1..).collect_map();
     let mut print = |body: &Value| split(&format!("{}.json", parts.len() + 1), &format!("{body}\n"), parts);
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let pinned_keys = topology.pinned_key_subjects();

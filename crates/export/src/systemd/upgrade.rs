@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Namespace, Service};
 
 use super::{BROKERS, REGISTRY, System, UNITS, suffix};
@@ -86,7 +87,7 @@ impl System<'_> {
     /// Adds the steps for removed units, and for databases that no unit uses any more.
     fn remove(&self, old: &Units<'_>, new: &Units<'_>, upgrade: Upgrade<'_>, steps: &mut Steps) {
         let removed: Units<'_> =
-            old.iter().filter(|(name, _)| !new.contains_key(*name)).map(|(name, text)| (*name, *text)).collect();
+            old.iter().filter(|(name, _)| !new.contains_key(*name)).map(|(name, text)| (*name, *text)).collect_map();
         let system = &self.topology.name.value;
         let is_used = |name: &str| new.values().any(|text| database_of(text) == Some(name));
         let databases = old.values().filter_map(|text| database_of(text));

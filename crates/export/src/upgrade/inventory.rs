@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::access;
 use topology::internal::ir::{Cluster, Environment, Registry, Topology};
 
@@ -25,7 +26,7 @@ pub(crate) struct Inventory {
 
 impl Inventory {
     pub(crate) fn of(topology: &Topology, environment: &Environment, resources: &Resources) -> Self {
-        let partitions = resources.topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect();
+        let partitions = resources.topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect_map();
         let facts: Vec<String> = facts(topology, environment, resources).into_iter().collect();
         Self { partitions, digest: Some(name::hash(&facts.join("\n"))) }
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use provision::Connection;
 use provision::log::LogRecord;
 use records::timestamp;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 use topology::internal::ir::{Connector, ConnectorKind, SourceTopicRole, Topology};
 
@@ -60,7 +61,7 @@ impl SourceProgress {
 
     pub(crate) async fn update(&mut self, topology: &Topology, summaries: &mut [ConnectorSummary]) {
         let declared = topology.existing_connectors().filter(|connector| connector.kind == ConnectorKind::Source);
-        let declared: BTreeMap<&str, &Connector> = declared.map(|source| (source.name.as_str(), source)).collect();
+        let declared: BTreeMap<&str, &Connector> = declared.map(|source| (source.name.as_str(), source)).collect_map();
         let existing = summaries.iter_mut().filter(|summary| summary.status != ConnectorHealth::Missing);
         let sources =
             existing.filter_map(|it| Some(Source::new(topology, declared.get(it.name.as_str()).copied()?, it)));

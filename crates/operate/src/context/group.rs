@@ -6,6 +6,7 @@ use std::time::Duration;
 use provision::GroupStatus;
 use records::offsets::Position;
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 use schema::suggest::nearest;
 use topology::internal::ir::{Connector, FailureRole, Processor, Service, Start, Topology};
 use topology::name::GroupId;
@@ -200,7 +201,7 @@ impl ClusterContext {
     fn observed(&self, owner: Owner, status: GroupStatus) -> Result<Group, Failure> {
         let service = self.service_of(&owner);
         let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
-        let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
+        let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect_map();
         let (topics, sink) = (self.source_topics(&owner), self.manifest().zip(self.sink_of(&owner)));
         let known: BTreeSet<String> = topics.iter().cloned().chain(self.internal_topics(service)).collect();
         let committed_topics = committed.keys().map(|(topic, _)| topic);
@@ -220,7 +221,7 @@ impl ClusterContext {
             let begins = if starts_late && topics.contains(&partition.0) { bounds.end } else { bounds.first };
             (partition, Position { bounds, committed, begins })
         });
-        let positions = positions.collect();
+        let positions = positions.collect_map();
         Ok(Group { owner, status, positions, topics })
     }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::rc::Rc;
 
+use schema::internal::CollectMap as _;
 use topology::internal::load::{DirectoryEntry, ProjectFiles};
 
 use super::{check_revision, command, run};
@@ -167,7 +168,7 @@ fn objects(listed: &str) -> BTreeMap<String, (String, String)> {
         let (entry, path) = line.split_once('\t')?;
         Some((path.to_owned(), (entry.split_once(' ')?.0.to_owned(), entry.rsplit_once(' ')?.1.to_owned())))
     };
-    listed.split('\0').filter_map(of_line).collect()
+    listed.split('\0').filter_map(of_line).collect_map()
 }
 
 impl Drop for Revision {

@@ -15,6 +15,7 @@ use provision::Connection;
 use provision::internal::Observed;
 use provision::observed::ObservedTopic;
 use provision::plan::{KEPT_CONFIG, is_internal};
+use schema::internal::CollectMap as _;
 use topology::import::{FoundTopic, Place};
 
 pub use self::registry::{catalog, partial_catalog, subject_names};
@@ -38,7 +39,7 @@ pub fn topics(observed: Observed) -> BTreeMap<String, FoundTopic> {
         config.retain(|key, _| !KEPT_CONFIG.contains(&key.as_str()));
         (name, FoundTopic { partitions, replication_factor, config, ..FoundTopic::default() })
     };
-    observed.topics.into_iter().filter(|(_, topic)| !topic.internal).map(found).collect()
+    observed.topics.into_iter().filter(|(_, topic)| !topic.internal).map(found).collect_map()
 }
 
 /// The addresses of the cluster and the registry, for the environment of the new manifest.

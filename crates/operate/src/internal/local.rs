@@ -23,6 +23,8 @@ pub mod names;
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 /// The addresses of the cluster and the registry of an environment.
 #[derive(Clone, Debug)]
 pub struct Endpoints {
@@ -40,7 +42,7 @@ impl Endpoints {
     /// The form that the supervisor's state file stores.
     pub fn to_record(&self) -> BTreeMap<String, String> {
         let registry = self.registry_url.iter().map(|url| (SCHEMA_REGISTRY.to_owned(), url.clone()));
-        registry.chain([(BOOTSTRAP_SERVERS.to_owned(), self.bootstrap_servers.join(","))]).collect()
+        registry.chain([(BOOTSTRAP_SERVERS.to_owned(), self.bootstrap_servers.join(","))]).collect_map()
     }
 
     /// Parses the stored form; `None` until the ports are assigned.

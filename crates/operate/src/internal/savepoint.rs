@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use codec::internal::savepoint::{self, GroupTopics, ProcessorGroup as _, SavepointError};
 use launch::state::{Phase, State};
 use launch::supervisor::Action;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Processor, Service};
 
 use crate::event::{Event, Observer};
@@ -135,7 +136,7 @@ fn is_busy(context: &ClusterContext, group: &Group) -> Result<bool, Failure> {
         return Ok(true);
     }
     let sources = group.positions.iter().filter(|(partition, _)| !internal.contains(partition));
-    let bounds = sources.map(|(partition, position)| (partition.clone(), position.bounds)).collect();
+    let bounds = sources.map(|(partition, position)| (partition.clone(), position.bounds)).collect_map();
     let recent = context.client.at_time(&bounds, records::timestamp::ago(RECENT))?;
     Ok(recent.iter().any(|(partition, offset)| *offset < group.positions[partition].bounds.end))
 }

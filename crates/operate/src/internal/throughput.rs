@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use provision::TopicLog;
+use schema::internal::CollectMap as _;
 
 /// Bytes per second for each topic that is in both samples.
 pub fn written(
@@ -12,7 +13,7 @@ pub fn written(
 ) -> BTreeMap<String, f64> {
     let of_topic =
         |(name, now): (&String, &TopicLog)| Some((name.clone(), added(first.get(name)?, now) / seconds.max(0.001)));
-    second.iter().filter_map(of_topic).collect()
+    second.iter().filter_map(of_topic).collect_map()
 }
 
 /// The bytes written to a topic between two samples. This is the growth of its log, unless records were deleted in

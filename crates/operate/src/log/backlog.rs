@@ -6,6 +6,7 @@ use std::time::Duration;
 use provision::Connection;
 use records::Record;
 use records::partitions::{Bounds, PartitionId};
+use schema::internal::CollectMap as _;
 use topology::name::GroupId;
 
 use crate::log;
@@ -43,7 +44,7 @@ pub(crate) async fn committed(group: &GroupId, connection: &Connection) -> Resul
         return Err(problem);
     }
     let partitions = statuses.iter().flat_map(|status| &status.partitions);
-    Ok(partitions.filter_map(|lag| Some(((lag.topic.clone(), lag.partition), lag.committed?))).collect())
+    Ok(partitions.filter_map(|lag| Some(((lag.topic.clone(), lag.partition), lag.committed?))).collect_map())
 }
 
 async fn search(

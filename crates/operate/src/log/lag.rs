@@ -6,6 +6,7 @@ use std::time::Instant;
 use monitoring::Sample;
 use provision::lag::LagReport;
 use provision::{ClusterPoller, GroupStatus};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{FailureRole, Service, ServiceKind, Topology};
 
 /// Takes one sample. The caller fills in `processes` and `failure`.
@@ -63,7 +64,7 @@ fn written(topics: Vec<String>, groups: &[GroupStatus], report: &LagReport) -> B
     unread
         .filter_map(|name| Some((report.topics.get(name.as_str())?.appended?.end, name)))
         .map(|(end, name)| (name, end))
-        .collect()
+        .collect_map()
 }
 
 /// The retry topics with a delay, where lag is expected.

@@ -6,6 +6,7 @@ use std::ops::{ControlFlow, Range};
 use provision::Connection;
 use provision::log::{FetchPosition, LogClient, LogEntry, LogError, LogRecord, Visibility};
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 
 const PARTITION_BYTES: i32 = 1 << 20;
 const RESPONSE_BYTES: i32 = 8 << 20;
@@ -66,7 +67,7 @@ impl Tails {
             let position = self.positions.get(&partition).copied().filter(|position| *position <= end);
             Some((partition, start.ok()?.max(end - count).max(position.unwrap_or(0))..end))
         });
-        Ok(ranges.collect())
+        Ok(ranges.collect_map())
     }
 
     /// Fetches once, and returns whether any range has become shorter.

@@ -10,6 +10,7 @@ use records::partitions::PartitionId;
 use records::read::Range;
 use records::write::NewRecord;
 use records::{Partitions, Writer};
+use schema::internal::CollectMap as _;
 
 use super::{ProcessorMigration, StoreReport};
 use crate::failure::Failure;
@@ -41,7 +42,7 @@ impl ProcessorMigration<'_> {
         let own = self.program.topology.pending_results(service, processor);
         let inputs = group.status.partitions.iter().filter(|one| own.inputs.contains(&one.topic));
         let offsets: BTreeMap<PartitionId, i64> =
-            inputs.filter_map(|one| Some(((one.topic.clone(), one.partition), one.committed?))).collect();
+            inputs.filter_map(|one| Some(((one.topic.clone(), one.partition), one.committed?))).collect_map();
         let without = |metadata: &str| DroppedStages::default().take_from_metadata(&own, metadata);
         match Partitions::connect(&self.context.cluster, Some(group.id()))?
             .commit_replacing_metadata(&offsets, without)?
@@ -83,7 +84,7 @@ impl ProcessorMigration<'_> {
         let bounds = self.context.client.bounds(&partitions)?.into_iter();
         let ranges = bounds.map(|(partition, bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) }));
         interrupt::block_on(async {
-            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect_map())?;
             let hasher = RandomState::new();
             let mut keys = HashSet::new();
             while let Some(record) = reader.next().await? {

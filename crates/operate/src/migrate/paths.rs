@@ -23,6 +23,7 @@ use provision::Plan;
 use provision::plan::Notice;
 use records::Writer;
 use records::write::NewRecord;
+use schema::internal::CollectMap as _;
 use topology::internal::compatibility::{PathChange, PathEdit, PathStart};
 use topology::internal::ir::{Cluster, Topology};
 
@@ -58,7 +59,7 @@ impl<'a> PathMigration<'a> {
         let edit = paths::edit(topology, conflicts.unwrap_or_default(), context.client.topics()?, &context.connection);
         let edit = interrupt::block_on(async { Ok(Box::pin(edit).await) })?;
         let change = edit.change().map_err(|reason| refusal(&reason, "run the command again"))?;
-        let records = edit.records_after(&change).into_iter().map(|flow| (flow.group.clone(), flow)).collect();
+        let records = edit.records_after(&change).into_iter().map(|flow| (flow.group.clone(), flow)).collect_map();
         let converted = topology.services.iter().filter(|service| needs_savepoint(plan, service));
         let converted = converted.map(|service| service.name.to_string()).collect();
         let mut migration = Self { context, topology, edit, change, records, converted, is_forced: false };

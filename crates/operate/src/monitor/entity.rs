@@ -15,6 +15,7 @@ use monitoring::{EntityEvent, EntityHistory};
 use records::Record;
 use records::partitioner::partition_of;
 use records::read::Range;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 use tokio::time::timeout;
 use topology::internal::ir::{Service, Side, Topology};
@@ -100,7 +101,7 @@ impl Entity<'_> {
         let count = i32::try_from(context.partitions(topic)?.len()).unwrap_or(i32::MAX);
         let partition = partition_of(&self.key, count).unwrap_or_default();
         let bounds = context.client.bounds(&[(topic.to_owned(), partition)])?.into_iter();
-        let ranges = bounds.map(|(id, bounds)| (id, Range { from: bounds.first, to: Some(bounds.end) })).collect();
+        let ranges = bounds.map(|(id, bounds)| (id, Range { from: bounds.first, to: Some(bounds.end) })).collect_map();
         let (mut records, mut history, mut offset) = (VecDeque::new(), EntityHistory::default(), 0);
         let is_complete = interrupt::runtime()?.block_on(async {
             let mut reader = log::read(&context.cluster, ranges)?;

@@ -11,6 +11,7 @@ use codec::internal::offset_metadata::{Mark, OffsetMetadata};
 use codec::offset_metadata::rows_of;
 use records::Place;
 use records::read::Range;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Topology;
 use topology::name::{GroupId, ServiceName};
 
@@ -84,7 +85,7 @@ impl NewSource<'_> {
         let Some(id) = GroupId::existing(&self.group_id(step)) else { return Ok(None) };
         let committed = self.context.group_status(&id)?.partitions.into_iter();
         let committed: BTreeMap<_, _> =
-            committed.filter_map(|one| Some(((one.topic, one.partition), one.committed?))).collect();
+            committed.filter_map(|one| Some(((one.topic, one.partition), one.committed?))).collect_map();
         // The processor of the new source and that of the store go on reading their internal topics.
         let is_abandoned = step.group != self.flow.group && !step.output.is_empty();
         let is_on_path = |topic: &&String| {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use codec::flow_record::{FlowRecord, GroupInput, Refusal, TopicGraph};
 use records::Partitions;
 use records::offsets::Commit;
+use schema::internal::CollectMap as _;
 use topology::internal::compatibility::allows_stranded_results;
 use topology::name::GroupId;
 
@@ -132,7 +133,7 @@ impl ReplacedPaths {
         let offsets: Offsets = partitions
             .filter(|one| is_named(&one.topic, &self.prefix, &old.topic) && is_unmarked(&one.topic))
             .filter_map(|one| Some(((one.topic, one.partition), one.committed?)))
-            .collect();
+            .collect_map();
         if offsets.is_empty() {
             return Ok(Commit::Done);
         }

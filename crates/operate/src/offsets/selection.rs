@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use records::Point;
 use records::offsets::Position;
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 
 use super::Offsets;
 use crate::failure::Failure;
@@ -31,7 +32,7 @@ impl Selection<'_> {
             }
             Point::Time(millis) => {
                 let bounds = selected.iter().map(|(partition, position)| (partition.clone(), position.bounds));
-                context.client.at_time(&bounds.collect(), millis)?
+                context.client.at_time(&bounds.collect_map(), millis)?
             }
             _ => BTreeMap::new(),
         };

@@ -7,6 +7,7 @@ use codec::internal::offset_metadata::OffsetMetadata;
 use codec::offset_metadata::skips::SkipRequest;
 use records::read::Range;
 use records::{Partitions, Place, Record};
+use schema::internal::CollectMap as _;
 
 use super::change::commit_with;
 use super::{OffsetChange, Offsets, Selection};
@@ -46,7 +47,7 @@ pub fn request_skip(
         let committed = group.positions.get(&partition).and_then(|position| position.committed);
         let committed = committed.ok_or_else(|| no_offset(name, place))?;
         let offsets: Offsets =
-            (committed <= place.offset).then(|| (partition.clone(), committed)).into_iter().collect();
+            (committed <= place.offset).then(|| (partition.clone(), committed)).into_iter().collect_map();
         let with_request = |earlier: &str| {
             let mut metadata = OffsetMetadata::parse(earlier);
             let mut requests = metadata.skips.clone();

@@ -9,6 +9,7 @@ use provision::internal::{Desired, Observed};
 use provision::plan::{Notice, Problem};
 use provision::{Connection, Plan};
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{FlowTopic, Service, Topology};
 use topology::name::GroupId;
 
@@ -63,7 +64,7 @@ pub(super) async fn check(
     if all.is_empty() {
         return;
     }
-    let topics = all.iter().map(|abandoned| (abandoned.topic.to_owned(), abandoned.partitions)).collect();
+    let topics = all.iter().map(|abandoned| (abandoned.topic.to_owned(), abandoned.partitions)).collect_map();
     let uses = provision::status::uses(connection, &topics).await.map_err(|error| error.to_string());
     for abandoned in &all {
         let is_drained = request.is_for_migration || waits_for_migration(plan, (topology, abandoned.service));

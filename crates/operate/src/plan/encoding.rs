@@ -16,6 +16,7 @@ use provision::log::LogClient;
 use provision::plan::{Change, Notice};
 use provision::registry::Client;
 use provision::{Connection, Plan};
+use schema::internal::CollectMap as _;
 use topology::internal::compatibility::{ENCODING_CHANGED, allows_encoding_change};
 use topology::internal::ir::{Payload, Service, Side, Topic, Topology};
 
@@ -135,7 +136,7 @@ fn comparison<'a>(
         topology,
         observed,
         pinned,
-        registrations: registrations.collect(),
+        registrations: registrations.collect_map(),
         client,
         subjects: OnceLock::new(),
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use provision::Plan;
 use provision::plan::{Step, Unreviewed};
+use schema::internal::CollectMap as _;
 
 use crate::failure::Failure;
 
@@ -17,7 +18,7 @@ pub fn remaining_steps(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
         ))
         .help("select the cluster of the plan, or plan again"));
     }
-    let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect();
+    let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect_map();
     let is_reviewed =
         |step: &Step| reviewed.get(step.id.as_str()).is_some_and(|reviewed| step.does_as_reviewed(reviewed));
     let stale = |what: String| {

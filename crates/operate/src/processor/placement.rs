@@ -9,6 +9,7 @@ use records::Record;
 use records::partitioner::partition_of;
 use records::partitions::PartitionId;
 use records::read::Range;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Input, Service, Topology};
 
 use crate::failure::Failure;
@@ -45,7 +46,7 @@ pub(super) fn check(
                 own.is_some_and(|own| own != record.place.partition)
             };
             // Misplaced records alone prove nothing: a topic that has not grown may have a custom partitioner.
-            if let Some(record) = find(context, ranges.collect(), is_misplaced, 1)?.pop()
+            if let Some(record) = find(context, ranges.collect_map(), is_misplaced, 1)?.pop()
                 && has_grown(context, changelog.name.as_str(), count)?
             {
                 return Err(refusal(&record));
@@ -64,7 +65,8 @@ fn has_grown(context: &ClusterContext, changelog: &str, count: i32) -> Result<bo
     let bounds = context.client.bounds(&[(changelog.to_owned(), 0)])?;
     let all =
         bounds.into_iter().map(|(partition, bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) }));
-    let recorded = find(context, all.collect(), |record| record.key.as_deref() == Some(placement::KEY), usize::MAX)?;
+    let recorded =
+        find(context, all.collect_map(), |record| record.key.as_deref() == Some(placement::KEY), usize::MAX)?;
     let latest = recorded.last().and_then(|record| Placement::read(record.value.as_deref()?));
     Ok(latest.is_some_and(|latest| latest.has_grown(count)))
 }

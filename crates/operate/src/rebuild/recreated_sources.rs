@@ -6,6 +6,7 @@ use codec::source_ids;
 use records::Record;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Service, Topology};
 
 use crate::failure::Failure;
@@ -38,7 +39,7 @@ pub(super) fn earlier(
     }
     let whole =
         |(partition, bounds): (PartitionId, Bounds)| (partition, Range { from: bounds.first, to: Some(bounds.end) });
-    let ranges: BTreeMap<PartitionId, Range> = context.client.bounds(&partitions)?.into_iter().map(whole).collect();
+    let ranges: BTreeMap<PartitionId, Range> = context.client.bounds(&partitions)?.into_iter().map(whole).collect_map();
     let sources: BTreeSet<String> =
         service.reads_as_group().map(|topic| topology[topic.value].name.to_string()).collect();
     interrupt::block_on(async {

@@ -9,6 +9,7 @@ use records::Cluster;
 use records::internal::{committed, delete_group, is_denied};
 use records::partitions::Partitions;
 use records::read::Range;
+use schema::internal::CollectMap as _;
 use tokio::time::timeout;
 
 use crate::failure::Failure;
@@ -66,13 +67,13 @@ impl ProcessorGroup for GroupClient<'_> {
             let from = offsets.get(&partition).map_or(bounds.first, |(offset, _)| bounds.first.max(*offset));
             (partition, from..bounds.end)
         });
-        Ok(ranges.collect())
+        Ok(ranges.collect_map())
     }
 
     fn topic_with_record(&self, ranges: &Ranges) -> Result<Option<String>, SavepointError> {
         let ranges = ranges.iter().map(|(id, range)| (id.clone(), Range { from: range.start, to: Some(range.end) }));
         let read = async {
-            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect_map())?;
             let record = timeout(READ_TIMEOUT, reader.next()).await;
             Ok(record.map_err(|_| Failure::environment("the read of its internal topics has timed out"))??)
         };
@@ -87,7 +88,7 @@ impl ProcessorGroup for GroupClient<'_> {
 impl MessageGroup for MessageClient {
     fn read(&self, partitions: &[Partition]) -> Result<BTreeMap<Partition, String>, SavepointError> {
         let found = committed(&self.offsets, partitions).map_err(denied_or_failed)?;
-        Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect())
+        Ok(found.into_iter().map(|(partition, (_, metadata))| (partition, metadata)).collect_map())
     }
 
     fn write(&self, offsets: &BTreeMap<Partition, i64>, metadata: &str) -> Result<(), SavepointError> {

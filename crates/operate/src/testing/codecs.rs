@@ -8,6 +8,7 @@ use records::decode::{Decoder, Part, Schemas};
 use records::partial::laid_over;
 use records::validation::ValidationError;
 use schema::Document;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 use topology::internal::ir::{Datum, Side, TopicId, Topology};
 
@@ -55,15 +56,15 @@ impl TopicCodecs {
         let ids = subjects.iter().zip(1..).map(|(subject, id)| {
             (subject.name.clone(), subject.schema.map_or(id, |schema| *first_ids.entry(schema).or_insert(id)))
         });
-        let ids: BTreeMap<String, u32> = ids.collect();
+        let ids: BTreeMap<String, u32> = ids.collect_map();
         let documents = subjects
             .iter()
             .filter_map(|subject| Some((ids[&subject.name], Document::clone(&topology[subject.schema?].document))));
-        let decoder = Decoder::new(DeclaredSchemas(documents.collect()));
+        let decoder = Decoder::new(DeclaredSchemas(documents.collect_map()));
         let names = subjects
             .iter()
             .filter_map(|subject| Some((ids[&subject.name], context::simple_name(topology, subject.schema?)?)));
-        let names = names.collect();
+        let names = names.collect_map();
         let mut topics = BTreeMap::new();
         for (service, _) in topology.processors().filter(|(_, processor)| !processor.tests.is_empty()) {
             for id in service.reads().chain(service.writes()).map(|topic| topic.value) {

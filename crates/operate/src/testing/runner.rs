@@ -7,6 +7,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use launch::command::Stream;
+use schema::internal::CollectMap as _;
 use serde_json::{Value, json};
 use topology::internal::ir::{FailureRole, Test, TestPartitions};
 
@@ -74,7 +75,7 @@ impl ServiceProgram<'_> {
         }
         let declared = self.topology.topics.iter().map(|topic| (topic.name.to_string(), topic.partitions.value.get()));
         let internal = self.topology.flow_topics(self.service).into_iter();
-        declared.chain(internal.map(|topic| (topic.name.to_string(), topic.partitions.get()))).collect()
+        declared.chain(internal.map(|topic| (topic.name.to_string(), topic.partitions.get()))).collect_map()
     }
 
     /// Runs one process from the state of the previous one, and returns its own final state.

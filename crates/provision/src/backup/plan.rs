@@ -5,6 +5,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde_json::{Map, Value};
 use topology::internal::ir::Mode;
 
@@ -89,7 +90,7 @@ impl Archive {
         });
         let changes =
             scopes.chain(contexts).chain(subjects).map(|(name, ours, theirs)| (name, ours.update_from(theirs)));
-        changes.filter(|(_, change)| *change != none).collect()
+        changes.filter(|(_, change)| *change != none).collect_map()
     }
 }
 
@@ -189,7 +190,7 @@ fn alias_conflict(name: &str, target: &Archive) -> Option<String> {
 /// Orders versions into steps, each version after its references and its predecessor.
 fn steps(missing: &BTreeMap<(&str, u32), &SchemaVersion>) -> Vec<Vec<SchemaVersion>> {
     let keys: BTreeMap<(String, u32), (&str, u32)> =
-        missing.keys().map(|key| ((key.0.to_owned(), key.1), *key)).collect();
+        missing.keys().map(|key| ((key.0.to_owned(), key.1), *key)).collect_map();
     let mut waits: BTreeMap<(&str, u32), BTreeSet<(&str, u32)>> = BTreeMap::new();
     let mut previous: Option<(&str, u32)> = None;
     for (&key, version) in missing {

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::inventory::SubjectInventory;
 use crate::client::registry::Client;
 use crate::client::registry::concurrency::try_concurrently;
@@ -42,10 +44,10 @@ impl Client {
         wanted.sort_unstable();
         wanted.dedup();
         let read = try_concurrently(&wanted, |name| self.contents(name, prefetched.get(name)))?;
-        let mut subjects: BTreeMap<&String, Contents> = read.into_iter().collect();
+        let mut subjects: BTreeMap<&String, Contents> = read.into_iter().collect_map();
         self.complete(listing, &names, &mut subjects)?;
         subjects.retain(|_, subject| !subject.versions.is_empty() || subject.config.alias.is_some());
-        Ok(subjects.into_iter().map(|(name, subject)| (name.clone(), (subject.config, subject.versions))).collect())
+        Ok(subjects.into_iter().map(|(name, subject)| (name.clone(), (subject.config, subject.versions))).collect_map())
     }
 
     fn contents(&self, name: &str, prefetched: Option<&BTreeMap<u32, SchemaVersion>>) -> Result<Contents, Refusal> {
@@ -81,7 +83,7 @@ impl Client {
         let Some(all) = prefetched else { return Ok(BTreeMap::new()) };
         let live = self.schemas(Listing { prefix: Some(name), ..Listing::default() })?;
         let is_live = |number: u32| live.iter().any(|found| found.subject == name && found.version == number);
-        Ok(all.keys().map(|number| (*number, !is_live(*number))).collect())
+        Ok(all.keys().map(|number| (*number, !is_live(*number))).collect_map())
     }
 
     /// Reads the withheld versions by id. If the lists may be incomplete, checks that the ids name nothing else.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use schema::internal::CollectMap as _;
 use serde_json::{Map, Value};
 use topology::internal::ir::Mode;
 
@@ -25,7 +26,7 @@ impl Client {
             .unwrap_or(prefix);
         for (name, (config, versions)) in self.every_subject(prefix)? {
             let settings = Settings { config: fields(&config), mode: None };
-            let versions = versions.into_iter().map(|version| (version.version, version)).collect();
+            let versions = versions.into_iter().map(|version| (version.version, version)).collect_map();
             archive.subjects.insert(name, ArchivedSubject { settings, versions });
         }
         // The settings above all contexts are stored as a pseudo-context, which no listing includes.

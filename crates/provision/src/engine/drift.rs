@@ -9,6 +9,7 @@ pub(crate) mod accept;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize, Serializer};
 use topology::internal::access::Acl;
 
@@ -200,7 +201,7 @@ fn applied_state_drift(
         let [before, after] = [&applied, &seen].map(|settings| settings.get(key).cloned());
         (key.clone(), Override { before, after, default: None })
     });
-    let settings: BTreeMap<String, Override> = changed.chain(claimed.failure(observed)).collect();
+    let settings: BTreeMap<String, Override> = changed.chain(claimed.failure(observed)).collect_map();
     (!settings.is_empty()).then_some(Fate::Changed { settings })
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod run;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 
+use schema::internal::CollectMap as _;
 use topology::name::TopicName;
 
 use super::order;
@@ -59,6 +60,7 @@ pub fn for_one_plan(connection: &Connection) -> Connection {
 type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
 
 /// Boxes the future, so that it is compiled once, at this crate's optimisation level, not in each crate that polls it.
+#[inline(never)]
 fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observation<'a> {
     Box::pin(async move {
         let (cluster, registry) =
@@ -109,7 +111,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
         Ok::<_, Error>((claims, access))
     };
     let wanted: BTreeMap<&str, u32> =
-        desired.topics.iter().map(|(name, topic)| (name.as_str(), topic.replication_factor)).collect();
+        desired.topics.iter().map(|(name, topic)| (name.as_str(), topic.replication_factor)).collect_map();
     let placement = cluster.placement(|name, partition| {
         wanted
             .get(name)
@@ -235,7 +237,7 @@ async fn observe_removed(
     }
     let deletes = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
     let removed = claims.removed_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
-    let removed: BTreeMap<String, u32> = removed.collect();
+    let removed: BTreeMap<String, u32> = removed.collect_map();
     if deletes && !removed.is_empty() {
         claims.uses = cluster.topic_usage(&removed).await?;
     }

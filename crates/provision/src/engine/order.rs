@@ -4,6 +4,7 @@
 //! `observe_*` functions here read all other kinds.
 
 use std::collections::BTreeSet;
+use std::pin::Pin;
 
 use topology::internal::access::Acl;
 
@@ -124,7 +125,19 @@ pub(crate) fn diff(desired: &Desired, observed: &Observed, claims: &Claims, find
 }
 
 /// Executes the steps of a plan in dependency order. Nothing is deleted after a failure.
-pub(super) async fn apply<'a>(
+///
+/// The future is boxed, so that it is compiled in this crate, and not in each crate that polls it.
+#[inline(never)]
+pub(super) fn apply<'a: 'b, 'b>(
+    servers: (&'b Cluster, Option<&'b Client>),
+    plan: &'a Plan,
+    settings: (Parallelism, &'b Connection),
+    journal: &'b mut Journal<'a>,
+) -> Pin<Box<dyn Future<Output = ()> + Send + 'b>> {
+    Box::pin(apply_phases(servers, plan, settings, journal))
+}
+
+async fn apply_phases<'a>(
     (cluster, registry): (&Cluster, Option<&Client>),
     plan: &'a Plan,
     (parallelism, connection): (Parallelism, &Connection),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 
 use crate::text::arrow;
@@ -94,7 +95,7 @@ pub(crate) fn swapped(config: &BTreeMap<String, Override>) -> BTreeMap<String, O
         let Override { before, after, default } = value.clone();
         Override { before: after, after: before, default }
     };
-    config.iter().map(|(key, value)| (key.clone(), swap(value))).collect()
+    config.iter().map(|(key, value)| (key.clone(), swap(value))).collect_map()
 }
 
 /// Formats the old and new value of an override, with the default where there is none.

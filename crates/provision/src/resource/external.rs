@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Payload, Service, Side, Topic, Topology};
 use topology::name::TopicName;
 
@@ -62,8 +63,8 @@ impl External {
         let read: BTreeSet<_> = topology.services.iter().flat_map(Service::reads).map(|topic| topic.value).collect();
         let writes =
             || topology.services.iter().flat_map(|service| service.writes().map(move |to| (to.value, service)));
-        let mut writers: BTreeMap<_, _> = writes().collect();
-        let aggregates: BTreeMap<_, _> = writes().filter(|(_, service)| service.is_aggregate()).collect();
+        let mut writers: BTreeMap<_, _> = writes().collect_map();
+        let aggregates: BTreeMap<_, _> = writes().filter(|(_, service)| service.is_aggregate()).collect_map();
         // An aggregate forwards commands to the partitions of their keys.
         for aggregate in topology.services.iter().filter(|service| service.is_aggregate()) {
             writers.extend(aggregate.reads_as_group().map(|commands| (commands.value, aggregate)));
@@ -103,7 +104,7 @@ impl ExternalTopic {
         let subject = |side: Side| (Subject(format!("{}-{}", topic.name, side.as_str()).into()), side.as_str());
         Self {
             subjects: subject_names(topology, topic),
-            primitives: [Side::Key, Side::Value].into_iter().filter(is_primitive).map(subject).collect(),
+            primitives: [Side::Key, Side::Value].into_iter().filter(is_primitive).map(subject).collect_map(),
             partitions: topic.known_partitions().map(|_| topic.partitions.value.get()),
             compacted: topic.tombstones,
             max_message_bytes: topic.config.get("max.message.bytes").and_then(|limit| limit.value.parse().ok()),

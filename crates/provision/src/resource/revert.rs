@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::change::Change;
 use crate::model::config::{Override, same_value};
 
@@ -63,7 +65,7 @@ pub(super) fn compared_settings(
         (now, wanted) => now.is_none() && wanted.is_none(),
     };
     let open: BTreeMap<String, Override> =
-        config.into_iter().filter(|(key, value)| !is(key, value.after.as_ref())).collect();
+        config.into_iter().filter(|(key, value)| !is(key, value.after.as_ref())).collect_map();
     let changed: Vec<&str> =
         open.iter().filter(|(key, value)| !is(key, value.before.as_ref())).map(|(key, _)| key.as_str()).collect();
     if !changed.is_empty() {
@@ -76,6 +78,6 @@ pub(super) fn compared_settings(
             let before = now(&key);
             (key, Override { before, ..value })
         };
-        RevertState::Pending(change(open.into_iter().map(with_current_settings).collect()))
+        RevertState::Pending(change(open.into_iter().map(with_current_settings).collect_map()))
     }
 }

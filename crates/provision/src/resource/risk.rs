@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::change::Change;
 use super::state::Observed;
 use super::step::Step;
@@ -26,7 +28,7 @@ impl<'a> Assessor<'a> {
             Change::AlterConfig(change) => Some((change.topic.as_str(), &step.change)),
             _ => None,
         });
-        Self { observed, uses, configured: configured.collect() }
+        Self { observed, uses, configured: configured.collect_map() }
     }
 
     /// The overrides of a topic once the plan is applied.

@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 
 use codec::dynamic::{Arena, Field, Logical, Name, Node, NodeId, Primitive, Time};
 use schema::avro::{self, Document, FixedLogical, NamedKind, NamedType, Type, TypeId};
+use schema::internal::CollectMap as _;
 use schema::json::{Json, JsonKind};
 use serde_json::Value;
 
 /// The types of a schema, and its root. Aliases and enum defaults are omitted, because only resolution uses them.
 pub(super) fn arena(document: &Document) -> (Arena, NodeId) {
     let mut arena = Arena::default();
-    let named = document.schemas().iter().map(|(id, _)| (id, arena.add(Node::Pending))).collect();
+    let named = document.schemas().iter().map(|(id, _)| (id, arena.add(Node::Pending))).collect_map();
     let mut builder = ArenaBuilder { arena, named };
     for (id, named) in document.schemas().iter() {
         let node = builder.definition(named);

@@ -3,11 +3,10 @@
 //! Protobuf allows several encodings of one message. `prost` writes fields by number, puts a `oneof` at its lowest
 //! number, sorts maps, and omits the defaults in their entries. -0.0 counts as zero.
 
-use std::collections::BTreeMap;
-
 use prost_reflect::prost::Message as _;
 use prost_reflect::prost::encoding::{WireType, encode_key, encode_varint};
 use prost_reflect::{Cardinality, DynamicMessage, FieldDescriptor, Kind, ReflectMessage as _, Value};
+use schema::internal::CollectMap as _;
 
 use crate::validation::ValidationError;
 
@@ -44,7 +43,7 @@ fn encode_field(field: &FieldDescriptor, value: &Value) -> Result<Vec<u8>, Valid
         return Ok(alone.encode_to_vec());
     };
     let mut out = Vec::new();
-    for (key, value) in value.as_map().into_iter().flatten().collect::<BTreeMap<_, _>>() {
+    for (key, value) in value.as_map().into_iter().flatten().collect_map() {
         let key = Value::from(key.clone());
         let mut entry = Vec::new();
         for (part, value) in [(inner.map_entry_key_field(), &key), (inner.map_entry_value_field(), value)] {

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{FullName, NamedType, Schemas, TypeId};
+use crate::collect::CollectMap as _;
 
 /// What a project declares about its files, by their positions.
 #[derive(Clone, Debug, Default)]
@@ -38,7 +39,7 @@ impl Pins {
             .filter_map(|(id, named)| {
                 Some((id, format!("{}V{}", named.name.name, self.versions.get(&named.place.file)?)))
             })
-            .collect()
+            .collect_map()
     }
 }
 

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::admin::internal::BackfillRequest;
+use schema::internal::CollectMap as _;
 
 use super::derivable::derivable_branches;
 use crate::internal::ir::{Aggregate, ChangelogMode, Join, Operation, Processor, Service, Stage, StageId, Topology};
@@ -54,7 +55,7 @@ impl<'t> BackfillScope<'t> {
         let mut scope = Self::empty(topology, service)?;
         let named = scope.ids().filter(|id| stages.contains(scope.stage(*id).name.as_str())).collect();
         let stores = scope.reached(named, |_, _| true).into_iter().filter(|id| scope.is_store(*id));
-        scope.targets = stores.map(|id| (id, BTreeSet::new())).collect();
+        scope.targets = stores.map(|id| (id, BTreeSet::new())).collect_map();
         scope.add_required();
         (!scope.targets.is_empty()).then_some(scope)
     }
@@ -84,7 +85,7 @@ impl<'t> BackfillScope<'t> {
         let fields = |id| self.targets.get(&id).cloned().unwrap_or_default();
         let shared = self.ids().filter(|id| self.reaches_kept_results(*id)).filter_map(|id| self.source(id));
         BackfillRequest {
-            changelogs: changelogs.map(|topic| (topic.name.to_string(), fields(topic.role.stage()))).collect(),
+            changelogs: changelogs.map(|topic| (topic.name.to_string(), fields(topic.role.stage()))).collect_map(),
             shared_sources: shared.map(str::to_owned).collect(),
         }
     }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
 use schema::{Document, Referenced, Source, Strictness};
 
 use crate::internal::ir::{Schema, SchemaFile, Side, Subject, Topology};
@@ -30,13 +31,13 @@ impl<'t> Declared<'t> {
     /// The subjects of a topology.
     pub fn of(topology: &'t Topology) -> Self {
         let subjects = topology.subjects().into_iter().map(|subject| (subject.name.clone(), subject));
-        Self { topology, subjects: subjects.collect() }
+        Self { topology, subjects: subjects.collect_map() }
     }
 
     /// The subjects of a topology and those of its external topics.
     pub(super) fn with_external(topology: &'t Topology) -> Self {
         let subjects = topology.external_subjects().into_iter().chain(topology.subjects());
-        Self { topology, subjects: subjects.map(|subject| (subject.name.clone(), subject)).collect() }
+        Self { topology, subjects: subjects.map(|subject| (subject.name.clone(), subject)).collect_map() }
     }
 
     /// Looks up a subject by name.

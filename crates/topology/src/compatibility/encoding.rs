@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use codec::SchemaFormat;
 use codec::internal::{SchemaText, encode_identically};
+use schema::internal::CollectMap as _;
 use schema::{Document, Format};
 
 use crate::diagnostic::{Diagnostic, Severity};
@@ -73,7 +74,7 @@ fn message(schema: &Schema) -> &str {
 /// Compares two revisions that have corresponding environments selected.
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let existing = old.topics().filter(|(_, topic)| topic.exists);
-    let earlier: BTreeMap<_, _> = existing.map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect();
+    let earlier: BTreeMap<_, _> = existing.map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect_map();
     let written: BTreeSet<_> = new.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
     let mut found = Vec::new();
     for (id, topic) in new.topics().filter(|(_, topic)| topic.exists) {

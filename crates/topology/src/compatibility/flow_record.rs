@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, Link, TopicGraph};
+use schema::internal::CollectMap as _;
 
 use crate::internal::ir::{
     Environment, FlowRole, Gives, Join, Operation, Processor, Service, StageId, Start, TopicId, Topology,
@@ -48,11 +49,11 @@ impl Topology {
             let links =
                 links.iter().filter(|link| related.contains(link.input.as_str()) || own.sinks.contains(&link.output));
             let renames = renamed.iter().filter(|(_, name)| related.contains(name) || own.sources.contains(*name));
-            let renames = renames.map(|&(was, name)| (was.to_owned(), name.to_owned())).collect();
+            let renames = renames.map(|&(was, name)| (was.to_owned(), name.to_owned())).collect_map();
             let links = links.cloned().collect();
             (service.name.clone(), FlowRecord { links, renames, downstream_stores, has_derived_acls, ..own })
         });
-        records.collect()
+        records.collect_map()
     }
 
     /// Adds the identities that the stores of a processor have in an environment to its flow record.

@@ -4,12 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use crate::diagnostic::Diagnostic;
 use crate::internal::ir::{Payload, Side, Topic, Topology};
 use crate::rule::PRIMITIVE_CHANGED;
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
-    let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
+    let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect_map();
     let finding = |(topic, side): (&Topic, Side)| {
         // A renamed topic is compared too, because `was` copies the records without converting them.
         let previous = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value))?;

@@ -28,6 +28,7 @@ use codec::state_identity::{
     StateIdentity, digest, reordered, tokens,
 };
 use schema::avro::NamedKind;
+use schema::internal::CollectMap as _;
 
 use super::derivable::{self, derivable_branches};
 use super::store_change::StoreChange;
@@ -95,7 +96,7 @@ impl Topology {
             }
             (id, identity.resolve(&analysis.functions))
         };
-        analysis.identities().into_iter().map(resolve).collect()
+        analysis.identities().into_iter().map(resolve).collect_map()
     }
 }
 
@@ -163,7 +164,7 @@ pub(super) fn row_holders(topology: &Topology, service: &Service) -> BTreeMap<St
         matches!(stage.operation, Operation::Table { topic: None, .. })
             || stage.operation.sinks().iter().any(|topic| topology[topic.value].tombstones)
     };
-    analysis.stages().filter(stores_rows).map(holders).collect()
+    analysis.stages().filter(stores_rows).map(holders).collect_map()
 }
 
 /// A copy of `old` in which the functions of each aggregation are in the same order as in `new`.
@@ -212,7 +213,7 @@ impl<'t> Analysis<'t> {
 
     fn identities(&self) -> StateIdentities {
         let stores = self.stages().filter(|(_, stage)| stage.operation.has_state());
-        let mut all: StateIdentities = stores.map(|(id, stage)| (id, self.store(id, stage))).collect();
+        let mut all: StateIdentities = stores.map(|(id, stage)| (id, self.store(id, stage))).collect_map();
         self.add_input_types(&mut all);
         for (id, stage) in self.stages() {
             for (name, dependency, stores) in self.dependencies(id, stage) {
@@ -388,7 +389,7 @@ fn renames(topology: &Topology, processor: &Processor) -> Vec<Renames> {
             all.extend(field.aliases.iter().map(|alias| (identifier(&field.name), identifier(alias))));
         }
     }
-    let together = (all.len() > 1).then(|| all.iter().cloned().collect());
+    let together = (all.len() > 1).then(|| all.iter().cloned().collect_map());
     all.into_iter().map(|rename| Renames::from([rename])).chain(together).collect()
 }
 

@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{Environment, Service, Topic, Topology};
 use crate::name::TopicName;
@@ -57,7 +59,7 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
     let mut found = Vec::from_iter((new.prefix() != old.prefix()).then(|| new_prefix(now, old.prefix())));
     let intact = old.topics().filter(|(_, topic)| !old.damage.is_broken(topic.declared, &NAMING_KEYS));
     let earlier: BTreeMap<&TopicName, &Topic> =
-        intact.map(|(id, topic)| (&old.as_declared()[id].name, topic)).collect();
+        intact.map(|(id, topic)| (&old.as_declared()[id].name, topic)).collect_map();
     let (declared, namespace) = (new.as_declared(), &now.overrides.namespace);
     for (id, topic) in new.topics().filter(|_| new.prefix() == old.prefix()) {
         let Some(previous) = predecessor(&declared[id], &earlier) else { continue };

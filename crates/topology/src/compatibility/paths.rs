@@ -17,6 +17,7 @@ pub(super) mod findings;
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, GroupInput, Link};
+use schema::internal::CollectMap as _;
 
 use self::difference::PathDifference;
 use crate::internal::ir::{Operation, Topology};
@@ -97,8 +98,8 @@ impl PathEdit {
             })
         });
         Self {
-            recorded: records.into_iter().map(by_group).collect(),
-            declared: topology.flow_records().into_values().map(by_group).collect(),
+            recorded: records.into_iter().map(by_group).collect_map(),
+            declared: topology.flow_records().into_values().map(by_group).collect_map(),
             repeating: BTreeSet::new(),
             takeovers: BTreeSet::new(),
             tables: tables.collect(),

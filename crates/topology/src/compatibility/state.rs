@@ -14,6 +14,7 @@ use codec::state_identity::{digest, tokens};
 use codec::state_schema::Mismatch;
 use schema::avro::{NamedKind, Type};
 use schema::compatibility::Direction;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 
 use super::derivable::derivable_branches;
@@ -113,7 +114,7 @@ fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>
             ))
         })
     });
-    of_service.collect()
+    of_service.collect_map()
 }
 
 impl StatefulStage<'_> {

@@ -9,6 +9,8 @@ mod internal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
+
 use super::environments::{Evidence, pairs};
 use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
@@ -102,7 +104,7 @@ fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t E
 
 fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let earlier: BTreeMap<&TopicName, &Topic> =
-        old.topics().map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect();
+        old.topics().map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect_map();
     let mut found: BTreeMap<Reduction, (&Rule, Vec<&Topic>)> = BTreeMap::new();
     for (id, Topic { name, was, .. }) in new.topics().filter(|(_, topic)| topic.external.is_none()) {
         let Some(before) = earlier.get(name).or_else(|| earlier.get(&was.as_ref()?.value)) else { continue };

@@ -1,5 +1,7 @@
 //! Converts the client quotas of other tools.
 
+use schema::internal::CollectMap as _;
+
 use super::draft::Draft;
 use super::node::Section;
 use crate::internal::ir::{Clients, Limits, Quota, Trait, Usage};
@@ -28,7 +30,7 @@ pub(super) fn take(clients: &[(Trait, Option<String>)], section: &mut Section, d
             }
         }
     }
-    let quota = Quota { clients: Clients(clients.iter().cloned().collect()), limits };
+    let quota = Quota { clients: Clients(clients.iter().cloned().collect_map()), limits };
     if !quota.limits.is_empty() && !draft.found.access.quotas.contains(&quota) {
         draft.found.access.quotas.push(quota);
     }

@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hcl_edit::structure::Body;
 use schema::Span;
+use schema::internal::CollectMap as _;
 
 use self::instance::{Configuration, Instance};
 use self::module::{Block, Module};
@@ -76,7 +77,8 @@ pub(super) fn read(
             Input::Shown(document) => show::read(&document, start(file), draft),
             Input::JsonVariables(document) => {
                 let values = document.as_object().into_iter().flatten();
-                variables.push(Variables::new(name, values.map(|(key, value)| (key.clone(), value.into())).collect()));
+                variables
+                    .push(Variables::new(name, values.map(|(key, value)| (key.clone(), value.into())).collect_map()));
             }
             Input::Variables(body) => {
                 let values = Instance::constants(&configuration, &Block::of(start(file), &body));
@@ -93,7 +95,7 @@ pub(super) fn read(
     let called: BTreeSet<String> = modules.iter().flat_map(|(directory, module)| module.callees(directory)).collect();
     for (directory, module) in modules.iter().filter(|(directory, _)| !called.contains(*directory)) {
         let files = variables.iter().filter(|file| file.directory.as_ref().is_none_or(|own| own == directory));
-        let inputs = files.flat_map(|file| file.values.clone()).collect();
+        let inputs = files.flat_map(|file| file.values.clone()).collect_map();
         Instance::root(&configuration, directory, module, inputs).expand(draft);
     }
     for (name, place) in configuration.defaults_used.take() {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use thiserror::Error;
 
 use super::index::{Index, Name, Occurrence, Role, entry};
@@ -137,7 +138,7 @@ impl Project {
         for occurrence in index.of_name(old) {
             places.entry(occurrence.location).or_insert((occurrence, 0)).1 += 1;
         }
-        let mut uses: BTreeMap<Location, usize> = places.values().map(|(found, _)| (found.scalar, 0)).collect();
+        let mut uses: BTreeMap<Location, usize> = places.values().map(|(found, _)| (found.scalar, 0)).collect_map();
         for root in trees.iter().filter_map(|(tree, _)| tree.root()) {
             walk(root, &mut |value| {
                 uses.entry(value.location()).and_modify(|count| *count += 1);

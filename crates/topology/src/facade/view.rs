@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
+
 use crate::internal::ir;
 use crate::source::Spanned;
 
@@ -144,11 +146,11 @@ impl<K: Clone + Ord, V: View> View for BTreeMap<K, V> {
     type Model = BTreeMap<K, V::Model>;
 
     fn of(models: &Self::Model) -> Self {
-        models.iter().map(|(key, model)| (key.clone(), V::of(model))).collect()
+        models.iter().map(|(key, model)| (key.clone(), V::of(model))).collect_map()
     }
 
     fn to_model(&self, originals: Option<&Self::Model>) -> Self::Model {
-        self.iter().map(|(key, view)| (key.clone(), view.to_model(originals.and_then(|it| it.get(key))))).collect()
+        self.iter().map(|(key, view)| (key.clone(), view.to_model(originals.and_then(|it| it.get(key))))).collect_map()
     }
 }
 

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::svg::{self, Direction, Embedding, Escaped};
 use super::{Edge, Graph, Group, Node, Overlay};
 
@@ -118,7 +120,7 @@ impl<'g> Ends<'g> {
     fn of(graph: &'g Graph) -> Self {
         let groups = graph.groups.iter().filter_map(|group| Some((group.id, group.title.as_deref()?)));
         let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
-        let names = nodes.map(|node| (node.id.as_str(), node.label[0].as_str())).chain(groups).collect();
+        let names = nodes.map(|node| (node.id.as_str(), node.label[0].as_str())).chain(groups).collect_map();
         let mut ends = Self { names, arriving: BTreeMap::new(), leaving: BTreeMap::new() };
         for edge in &graph.edges {
             ends.arriving.entry(&edge.to).or_default().push(edge);

@@ -16,6 +16,7 @@ use std::fmt::Write;
 use block::{Block, Point};
 pub(super) use card::kind;
 pub(super) use direction::Direction;
+use schema::internal::CollectMap as _;
 
 use super::layers::{Item, Layout, layout};
 use super::{Edge, EdgeKind, Graph, Group, Overlay, line};
@@ -136,7 +137,7 @@ impl<'g> Blocks<'g> {
         let edges: Vec<_> = edges.into_iter().filter(|(_, [from, to])| from != to).collect();
 
         let connected: BTreeSet<usize> = edges.iter().flat_map(|(_, ends)| *ends).collect();
-        let numbers: BTreeMap<usize, usize> = connected.iter().copied().zip(0..).collect();
+        let numbers: BTreeMap<usize, usize> = connected.iter().copied().zip(0..).collect_map();
         let (flowing, apart): (Vec<_>, Vec<_>) =
             blocks.into_iter().enumerate().partition(|(index, _)| connected.contains(index));
         let [flowing, apart] =

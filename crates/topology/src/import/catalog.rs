@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
 use schema::protobuf::MessageDescriptor;
 use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro, json, layout};
 use serde_json::Value;
@@ -92,7 +93,7 @@ impl Catalog {
             };
             CatalogSubject { versions: [(1, version)].into(), settings: found.settings.clone(), is_alias: false }
         };
-        Self { subjects: subjects.iter().map(|(name, found)| (name.clone(), subject(found))).collect() }
+        Self { subjects: subjects.iter().map(|(name, found)| (name.clone(), subject(found))).collect_map() }
     }
 
     /// A version that the catalog has.

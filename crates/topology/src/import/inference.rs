@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::compatibility::{self, Level, Older, Policy};
+use schema::internal::CollectMap as _;
 use schema::protobuf::{self, Kind, MessageDescriptor};
 use schema::{Document, Format};
 
@@ -307,7 +308,7 @@ impl<'a> Evidence<'a> {
             let message = (self.catalog.version(latest).format == Format::Protobuf).then(|| record.to_owned());
             Some(((name, message), latest.1))
         });
-        types.collect()
+        types.collect_map()
     }
 }
 

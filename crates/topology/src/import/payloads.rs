@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::FoundTopic;
 use super::catalog::Catalog;
 use super::inference::{Evidence, Inferred};
@@ -66,7 +68,7 @@ impl<'a> Payloads<'a> {
             *current = (*version).max(*current);
         }
         let mut omitted: BTreeMap<&str, Omission> =
-            survey.omitted.iter().map(|(name, why)| (name.as_str(), *why)).collect();
+            survey.omitted.iter().map(|(name, why)| (name.as_str(), *why)).collect_map();
         omitted.retain(|subject, _| !used.contains_key(subject));
         let external = omitted.iter().filter(|(_, why)| **why != Omission::Unneeded).map(|(subject, _)| *subject);
         let schemas = Schemas::new(&survey.catalog, used.clone(), external.collect());
@@ -89,7 +91,7 @@ impl<'a> Payloads<'a> {
                 break;
             }
         }
-        payloads.remarks.omitted = omitted.into_iter().map(|(name, why)| (name.to_owned(), why)).collect();
+        payloads.remarks.omitted = omitted.into_iter().map(|(name, why)| (name.to_owned(), why)).collect_map();
         payloads
     }
 

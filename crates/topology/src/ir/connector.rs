@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 
 use super::{Capture, ConfigText, ConnectorId, Mirror, Payload, Side, TopicId, Topology};
@@ -254,7 +255,7 @@ impl Topology {
             }
         }
         let mut config: BTreeMap<String, ConfigText> =
-            derived.into_iter().map(|(key, value)| (key, ConfigText::new(value))).collect();
+            derived.into_iter().map(|(key, value)| (key, ConfigText::new(value))).collect_map();
         config.extend(connector.config.iter().map(|(key, entry)| (key.clone(), entry.value.value.clone())));
         config.extend(self.prefix_transform(connector));
         config

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::{FlowTopic, Namespace, Overrides, Payload, Service, Side, Topic, Topology};
 
 impl Namespace {
@@ -78,6 +80,6 @@ impl Topology {
         let versions = overrides.topics.iter().filter_map(|(id, entry)| {
             Some((self.as_declared()[*id].name.as_str(), entry.value.key_version.as_ref()?.value.get()))
         });
-        versions.collect()
+        versions.collect_map()
     }
 }

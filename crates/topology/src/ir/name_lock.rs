@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
+use schema::internal::CollectMap as _;
+
 use super::Topology;
 
 /// Identifies a type, or a module, across edits of the schemas.
@@ -88,7 +90,7 @@ fn added_files(topology: &Topology, listed: &BTreeSet<String>) -> BTreeSet<Strin
     if work.is_empty() || work.len() < listed.len() {
         return BTreeSet::new();
     }
-    let mut added: BTreeMap<_, _> = topology.files.iter().map(|(id, file)| (*id, file)).collect();
+    let mut added: BTreeMap<_, _> = topology.files.iter().map(|(id, file)| (*id, file)).collect_map();
     while let Some(id) = work.pop() {
         if let Some(file) = added.remove(&id) {
             work.extend(file.references.iter().map(|reference| reference.file));

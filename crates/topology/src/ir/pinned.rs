@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::{DeclaredSubject, Topology};
 use crate::source::FileId;
 
@@ -19,7 +21,7 @@ pub(crate) fn pinned_files<'e>(
 ) -> BTreeMap<FileId, u32> {
     let schemas = schemas.map(|(file, subject)| (file, subject.and_then(|subject| subject.version)));
     let mut pinned: BTreeMap<FileId, u32> =
-        schemas.clone().filter_map(|(file, version)| Some((file, version?))).collect();
+        schemas.clone().filter_map(|(file, version)| Some((file, version?))).collect_map();
     for (file, _) in schemas.filter(|(_, version)| version.is_none()) {
         pinned.remove(&file);
     }

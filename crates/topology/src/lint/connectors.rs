@@ -19,6 +19,7 @@ pub(super) mod slots;
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
+use schema::internal::CollectMap as _;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{
@@ -241,7 +242,7 @@ fn transactional_topics(topology: &Topology) -> BTreeMap<TopicId, Location> {
     let has_sources = topology.has_transactional_sources();
     let sources = topology.existing_connectors().filter(|it| has_sources && it.kind == ConnectorKind::Source);
     let written = topology.services.iter().filter(is_transactional).flat_map(Service::writes);
-    written.chain(sources.flat_map(Connector::writes)).map(|topic| (topic.value, topic.location)).collect()
+    written.chain(sources.flat_map(Connector::writes)).map(|topic| (topic.value, topic.location)).collect_map()
 }
 
 fn aborted_records(topology: &Topology, sink: &Connector, written: &BTreeMap<TopicId, Location>) -> Option<Diagnostic> {
@@ -278,7 +279,7 @@ fn dropped_records(connector: &Connector) -> Option<Diagnostic> {
 
 fn shared_groups(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let services = topology.services.iter().filter_map(|service| Some((service.group()?.clone(), service.declared)));
-    let mut groups: BTreeMap<GroupId, Location> = services.collect();
+    let mut groups: BTreeMap<GroupId, Location> = services.collect_map();
     for sink in topology.existing_connectors() {
         let Some(group) = sink.consumer_group() else { continue };
         let Some(other) = groups.insert(group.clone(), sink.declared) else { continue };

@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::subject;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::access::{DeclaredAcl, declared};
@@ -247,7 +249,7 @@ fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Optio
             let why = refuses(&key, &value).filter(|_| !is_inherited(&key, &value))?;
             Some((key, why))
         });
-        findings.extend(refused.collect::<BTreeMap<_, _>>().into_iter().map(|(key, why)| {
+        findings.extend(refused.collect_map().into_iter().map(|(key, why)| {
             SETTING
                 .finding(format!("the internal topics of {} `{}` need `{key}`: {why}", service.noun(), service.name))
                 .label(service.declared, "they are created for this service")

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{Service, Topology};
 use crate::name::ServiceName;
@@ -90,7 +92,7 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         return;
     }
     let services: BTreeMap<&ServiceName, &Service> =
-        topology.services.iter().map(|service| (&service.name, service)).collect();
+        topology.services.iter().map(|service| (&service.name, service)).collect_map();
     let mut successors: BTreeMap<&ServiceName, &Service> = BTreeMap::new();
     for (service, was) in renamed {
         if let Some(first) = successors.insert(&was.value, service) {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::{MAX_NAME_LENGTH, renames};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
@@ -133,7 +135,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let topics = service.reads().map(|topic| &topology[topic.value]).collect();
         Some((id, Reader { service, reading: service.reading()?, topics }))
     });
-    let topics: BTreeMap<&str, &Topic> = topology.topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
+    let topics: BTreeMap<&str, &Topic> = topology.topics.iter().map(|topic| (topic.name.as_str(), topic)).collect_map();
     let mut groups: BTreeMap<&GroupId, &Service> = BTreeMap::new();
     for (id, reader) in readers {
         if topology.has_service(id) {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{EnvironmentSetting, Service, Topology};
 use crate::rule::Rule;
@@ -49,7 +51,8 @@ pub(super) const RULES: &[Rule] = &[UNKNOWN_SETTING, SHARED_VARIABLE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let given = topology.environments.iter().flat_map(|environment| &environment.settings);
-    let services: BTreeMap<&str, &Service> = topology.services.iter().map(|node| (node.name.as_str(), node)).collect();
+    let services: BTreeMap<&str, &Service> =
+        topology.services.iter().map(|node| (node.name.as_str(), node)).collect_map();
     findings.extend(given.filter_map(|given| fault(&services, given)));
     findings.extend(topology.services.iter().flat_map(shared_variables));
 }

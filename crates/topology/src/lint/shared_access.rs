@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::environments::share_cluster;
 use super::namespaces::OVERLAP;
 use crate::diagnostic::Diagnostic;
@@ -57,7 +59,7 @@ fn places(topology: &Topology) -> BTreeSet<Location> {
 }
 
 fn shared_topics(topology: &Topology, own: &Environment, other: &Environment, findings: &mut Vec<Diagnostic>) {
-    let acls: BTreeMap<_, _> = unconfined(topology, own, other).into_iter().map(|it| (it.place, it.acl)).collect();
+    let acls: BTreeMap<_, _> = unconfined(topology, own, other).into_iter().map(|it| (it.place, it.acl)).collect_map();
     if acls.is_empty() {
         return;
     }
@@ -94,14 +96,14 @@ fn clients(topology: &Topology, own: &Environment, other: &Environment, findings
                 .help("use the same values in both, or give each environment its own user or client id"),
         );
     };
-    let users: BTreeMap<_, _> = theirs.users.iter().map(|user| (&user.name.value, user)).collect();
+    let users: BTreeMap<_, _> = theirs.users.iter().map(|user| (&user.name.value, user)).collect_map();
     for user in &ours.users {
         let values = (&user.password, &user.credentials, user.revision);
         if users.get(&user.name.value).is_some_and(|it| (&it.password, &it.credentials, it.revision) != values) {
             report(format!("user `{}`", user.name), user.name.location);
         }
     }
-    let quotas: BTreeMap<_, _> = theirs.quotas.iter().map(|it| (&it.value.clients, &it.value.limits)).collect();
+    let quotas: BTreeMap<_, _> = theirs.quotas.iter().map(|it| (&it.value.clients, &it.value.limits)).collect_map();
     for quota in &ours.quotas {
         if quotas.get(&quota.value.clients).is_some_and(|limits| **limits != quota.value.limits) {
             report(format!("the quota of {}", quota.value.clients), quota.location);

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::contracts::CLAIMED_TWICE;
 use crate::diagnostic::Diagnostic;
 use crate::internal::ir::{DeclaredSubject, Topology};
@@ -47,7 +49,7 @@ fn managers(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 /// References belong to a file, so its schemas cannot refer to different subjects or versions.
 fn shared_files(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let subjects = topology.schemas().filter_map(|(id, schema)| Some((&schema.name, topology.declared_subject(id)?)));
-    let subjects: BTreeMap<_, _> = subjects.map(|(schema, it)| (schema, (&it.name.value, it.version))).collect();
+    let subjects: BTreeMap<_, _> = subjects.map(|(schema, it)| (schema, (&it.name.value, it.version))).collect_map();
     let mut known = BTreeMap::new();
     for schema in &topology.schemas {
         for (name, target) in &schema.references {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
+use schema::internal::CollectMap as _;
 
 use crate::grammar::word::Word as _;
 use crate::internal::editor::Project;
@@ -82,7 +83,7 @@ impl<'p> Declarations<'p> {
         let schemas = roots.iter().flat_map(|root| members(*root, "schemas"));
         let entries = schemas.map(|(key, value)| Some((key.text().to_owned(), SchemaEntry::read(project, value)?)));
         let entries: BTreeMap<String, SchemaEntry> = entries.collect::<Option<_>>()?;
-        let resolved: BTreeMap<_, _> = topology.existing_topics().map(|topic| (topic.declared, topic)).collect();
+        let resolved: BTreeMap<_, _> = topology.existing_topics().map(|topic| (topic.declared, topic)).collect_map();
         let mut own: Vec<&SchemaEntry> = entries.values().filter(|it| it.is_own_subject()).collect();
         let mut topics = Vec::new();
         for (key, value) in roots.iter().flat_map(|root| members(*root, "topics")) {

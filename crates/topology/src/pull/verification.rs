@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
+
 use super::copies::Copies;
 use super::declarations::PullError;
 use super::placement::Pulled;
@@ -15,7 +17,7 @@ use crate::internal::ir::{Topic, Topology};
 /// Fails if the pull breaks a schema or the YAML, or moves the keys of a topic that the project manages.
 pub(super) fn verify(copies: Copies<'_>, pulled: &Pulled) -> Result<(), PullError> {
     let before = copies.declarations.project;
-    let texts: BTreeMap<_, _> = pulled.files.iter().map(|(path, file)| (path.clone(), file.text.clone())).collect();
+    let texts: BTreeMap<_, _> = pulled.files.iter().map(|(path, file)| (path.clone(), file.text.clone())).collect_map();
     let after = before
         .with_files(&texts, copies.files)
         .map_err(|error| PullError::new(format!("the manifest could not be read: {error}"), "run the command again"))?;
@@ -28,7 +30,7 @@ pub(super) fn verify(copies: Copies<'_>, pulled: &Pulled) -> Result<(), PullErro
     let old = copies.declarations.topology.as_declared();
     let Some(new) = &after.loaded.topology else { return Ok(()) };
     let new = new.with_untyped_topics.as_deref().unwrap_or(new);
-    let earlier: BTreeMap<_, _> = old.topics.iter().map(|topic| (&topic.name, key_texts(old, topic))).collect();
+    let earlier: BTreeMap<_, _> = old.topics.iter().map(|topic| (&topic.name, key_texts(old, topic))).collect_map();
     for topic in new.topics.iter().filter(|topic| topic.external.is_none() && topic.key_version().is_none()) {
         if earlier.get(&topic.name).is_some_and(|texts| !texts.is_empty() && *texts != key_texts(new, topic)) {
             return Err(PullError::new(

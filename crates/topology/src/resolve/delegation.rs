@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::contract::file;
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
@@ -27,7 +29,7 @@ pub(super) fn resolve<'t>(
     findings: &mut Findings,
 ) -> Boundaries {
     let files = included.iter().map(|file| file.source).chain([root.place.file]);
-    let paths: BTreeMap<FileId, String> = files.map(|file| (file, sources.get(file).path().to_owned())).collect();
+    let paths: BTreeMap<FileId, String> = files.map(|file| (file, sources.get(file).path().to_owned())).collect_map();
     let list = root.get("delegations").filter(|field| field.items("a list of delegations", findings).is_some());
     let names = Names { sources, environments };
     let items = list.iter().flat_map(Field::one_or_many);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::fields::{Field, Fields};
 use super::topic::retention_ms;
 use crate::findings::Findings;
@@ -22,7 +24,7 @@ pub(super) fn retention(owner: &Fields<'_>, findings: &mut Findings) -> Internal
         let fields = Fields::of_named(&INTERNAL_TOPIC, field.key, field.value, findings)?;
         Some((*kind, retention_ms(&fields.get("retention")?, findings)?))
     };
-    InternalKind::WORDS.iter().filter_map(read).collect()
+    InternalKind::WORDS.iter().filter_map(read).collect_map()
 }
 
 /// Reads `internal_topics` of `defaults`.

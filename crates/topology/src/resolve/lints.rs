@@ -1,5 +1,7 @@
 //! Resolves `lints`, which maps codes to levels, and the levels that the manifest's version implies.
 
+use schema::internal::CollectMap as _;
+
 use super::allowance::{CodeErrors, configurable_code};
 use super::fields::Fields;
 use crate::findings::Findings;
@@ -36,5 +38,5 @@ fn defaults(version: &Spanned<ManifestVersion>) -> Lints {
         let (_, level) = LintLevel::WORDS.iter().find(|(word, _)| *word == default.new)?;
         Some((*code, Lint { level: Spanned::new(*level, version.location), layer: Layer::BuiltIn }))
     });
-    lints.collect()
+    lints.collect_map()
 }

@@ -7,6 +7,7 @@ mod notation;
 pub(super) mod runtime;
 
 use schema::avro::NamedKind;
+use schema::internal::CollectMap as _;
 
 use super::contract::Contracts;
 use super::fields::{Field, Fields};
@@ -50,7 +51,7 @@ fn java(fields: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings)
         group: notation::GROUP.get(fields, "group", findings),
         name: notation::ARTIFACT.get(fields, "name", findings),
         package: notation::JAVA_PACKAGE.get(fields, "package", findings),
-        classes: classes.iter().filter_map(|entry| class(entry, contracts, findings)).collect(),
+        classes: classes.iter().filter_map(|entry| class(entry, contracts, findings)).collect_map(),
         dependencies: Vec::new(),
         spring_boot: fields.get("spring_boot").and_then(|field| field.flag(findings)).unwrap_or(false),
     };

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::fields::{Field, Fields, Shortened};
 use super::unit;
 use crate::diagnostic::Diagnostic;
@@ -40,7 +42,7 @@ pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices>
     for region in field.named_entries(findings)? {
         let entries = region.named_entries(findings).unwrap_or_default();
         let read = entries.iter().filter_map(|entry| Some((item(entry, findings)?, price(entry, findings)?)));
-        prices.insert(region.key.text().to_owned(), read.collect());
+        prices.insert(region.key.text().to_owned(), read.collect_map());
     }
     Some(Prices(prices))
 }

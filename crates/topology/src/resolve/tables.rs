@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::damage::children;
 use super::fields::{Field, Fields, Shortened, name};
 use super::section::{Roots, Section};
@@ -172,7 +174,7 @@ pub(super) fn report_untyped(roots: &Roots<'_>, topology: &Topology, findings: &
         [&topic.key, &topic.value].iter().any(|it| it.value == Payload::String && it.location == table.name.location)
     };
     let untyped = topology.captured_tables().filter(is_untyped);
-    let untyped: BTreeMap<_, _> = untyped.map(|table| (topology[table.topic].name.as_str(), table)).collect();
+    let untyped: BTreeMap<_, _> = untyped.map(|table| (topology[table.topic].name.as_str(), table)).collect_map();
     let mut flows = BTreeSet::new();
     for (_, processor) in roots.fields("processors").into_iter().flat_map(|section| children(section.value)) {
         let mut unreported = untyped.clone();

@@ -12,7 +12,7 @@ pub(crate) mod logical;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use schema::internal::LogicalType;
+use schema::internal::{CollectMap as _, LogicalType};
 use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
@@ -171,7 +171,7 @@ fn definitions_of(schema: &Schema, document: &schema::json_schema::Document) -> 
     // As in [`JsonTypes`], each file has its own module, so a root that only refers to another file becomes a wrapper
     // type.
     let modules = schema.document_files.iter().enumerate().map(|(number, file)| (*file, number.to_string()));
-    let mut reader = Reader::new(modules.collect());
+    let mut reader = Reader::new(modules.collect_map());
     let root = reader.root(schema, document);
     (reader.definitions, root)
 }
@@ -356,7 +356,7 @@ fn modules(topology: &Topology, pinned: &BTreeMap<FileId, u32>) -> BTreeMap<File
         let stems: Vec<&str> = items.iter().map(|item| stems[*item].as_str()).collect();
         allocate(&stems, snake_case, &["r#mod", "serde_json"].map(str::to_owned).into())
     });
-    files.into_iter().map(|(id, _)| *id).zip(names).collect()
+    files.into_iter().map(|(id, _)| *id).zip(names).collect_map()
 }
 
 /// Derives a type name from a title, a key or a manifest name.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
 use schema::avro::TypeId;
+use schema::internal::CollectMap as _;
 
 use super::RustTypes;
 use super::ident::allocate;
@@ -117,7 +118,7 @@ pub fn read_lock(topology: &mut Topology, files: &dyn ProjectFiles) {
 pub(crate) fn checked_types(topology: &Topology) -> RustTypes {
     let mut types = RustTypes::named(&topology.avro, Some(topology));
     let owners = topology.name_lock.scopes.get("rust").into_iter().flatten();
-    let owners: BTreeMap<&String, &NameKey> = owners.map(|(name, owner)| (name, owner)).collect();
+    let owners: BTreeMap<&String, &NameKey> = owners.map(|(name, owner)| (name, owner)).collect_map();
     for path in types.paths.values_mut().filter(|path| !path.modules.is_empty()) {
         if let Some(owner) = owners.get(&path.ident) {
             path.at_root &= owner.name == format!("{}::{}", path.modules.join("::"), path.ident);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use schema::internal::CollectMap as _;
 
 use super::Snapshot;
 use crate::pages::services::no_addresses;
@@ -69,7 +70,7 @@ fn table(view: &View, rows: Vec<Row<'_>>, rates: Option<&Counts>) -> Markup {
 
 fn rows(text: &str) -> Vec<Row<'_>> {
     let comments = |prefix: &str| -> BTreeMap<&str, &str> {
-        text.lines().filter_map(|line| line.strip_prefix(prefix)?.split_once(' ')).collect()
+        text.lines().filter_map(|line| line.strip_prefix(prefix)?.split_once(' ')).collect_map()
     };
     let (helps, types) = (comments("# HELP "), comments("# TYPE "));
     let samples = || text.lines().filter_map(SampleLine::parse).filter(|sample| sample.value.is_finite());
@@ -78,7 +79,7 @@ fn rows(text: &str) -> Vec<Row<'_>> {
         (*kind == "histogram").then_some(*name)
     };
     let sums: BTreeMap<_, _> =
-        samples().filter_map(|sample| Some(((histogram(&sample, "_sum")?, sample.labels), sample.value))).collect();
+        samples().filter_map(|sample| Some(((histogram(&sample, "_sum")?, sample.labels), sample.value))).collect_map();
     let is_shown = |sample: &SampleLine<'_>| histogram(sample, "_sum").or(histogram(sample, "_bucket")).is_none();
     let rows = samples().filter(is_shown).map(|sample| {
         let name = histogram(&sample, "_count").unwrap_or(sample.name);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use provision::desired::DesiredAccess;
 use provision::internal::{Desired, Observed};
+use schema::internal::CollectMap as _;
 use topology::internal::access::{Acl, DeclaredAcl, declared};
 use topology::internal::ir::Topology;
 use topology::source::Sources;
@@ -21,7 +22,7 @@ impl Backend {
         let manifest = loaded.context.manifest().zip(loaded.project.as_ref());
         let declared = manifest.map(|(topology, project)| reasons(topology, &project.sources));
         // Confluent Cloud has two names for a service account. Passing the declared ACLs selects the manifest's name.
-        let acls = declared.iter().flat_map(BTreeMap::keys).map(|acl| (acl.clone(), String::new())).collect();
+        let acls = declared.iter().flat_map(BTreeMap::keys).map(|acl| (acl.clone(), String::new())).collect_map();
         let desired =
             Desired { access: Some(DesiredAccess { acls, ..DesiredAccess::default() }), ..Desired::default() };
         let observed = self.client_runtime.block_on(provision::internal::observe(&loaded.context.connection, &desired));

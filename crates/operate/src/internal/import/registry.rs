@@ -3,6 +3,7 @@
 use provision::internal::subject_history;
 use provision::registry::{Client, Config, Listing, SchemaVersion};
 use provision::{Connection, Error};
+use schema::internal::CollectMap as _;
 use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
 use topology::internal::ir::subject_context;
 
@@ -20,7 +21,8 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
     for (name, (config, versions)) in subjects {
         let name = relative(&name, "", &home);
         aliases.extend(config.alias.as_ref().map(|target| (name.clone(), relative(target, &name, &home))));
-        let versions = versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect();
+        let versions =
+            versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect_map();
         let subject = CatalogSubject { versions, is_alias: config.alias.is_some(), settings: settings(config) };
         catalog.subjects.insert(name, subject);
     }
@@ -46,7 +48,8 @@ pub fn partial_catalog(client: &Client, mut pending: Vec<(String, bool)>) -> Res
             Err(refusal) if !is_required && refusal.status == FORBIDDEN => continue,
             found => found.map_err(|refusal| client.error(&format!("describe subject `{name}`"), refusal))?,
         };
-        let versions = versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect();
+        let versions =
+            versions.into_iter().filter_map(|it| Some((it.version, version(it, &name, &home)?))).collect_map();
         let subject = CatalogSubject { versions, ..CatalogSubject::default() };
         let references = subject.versions.values().flat_map(|version| &version.references);
         pending.extend(references.map(|(_, target, _)| (target.clone(), is_required)));

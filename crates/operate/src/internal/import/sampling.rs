@@ -10,6 +10,7 @@ use std::time::Duration;
 use provision::Connection;
 use provision::log::{FetchPosition, Fetched, LogClient, LogEntry, LogError, Visibility};
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 use topology::import::FoundTopic;
 use topology::import::internal::{Catalog, TopicSample};
 use topology::internal::ir::Side;
@@ -53,7 +54,7 @@ pub async fn sample(
     let client = LogClient::new(connection);
     let index = SchemaIndex::new(catalog);
     let names: Vec<String> = topics.keys().cloned().collect();
-    let mut samples = names.iter().map(|name| (name.clone(), TopicSample::default())).collect();
+    let mut samples = names.iter().map(|name| (name.clone(), TopicSample::default())).collect_map();
     for names in names.chunks(BATCH_TOPICS) {
         let classifier = Classifier::new(&index);
         let mut batch = Batch { client: &client, topics, classifier, samples: &mut samples, failed: BTreeMap::new() };

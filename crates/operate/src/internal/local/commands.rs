@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
+use schema::internal::CollectMap as _;
 use topology::Diagnostic;
 use topology::internal::ir::{Command, Language, Service, Topology};
 use topology::name::ServiceName;
@@ -51,7 +52,7 @@ pub(super) fn not_installed(service: &ServiceName, command: &Command) -> Failure
 pub(super) fn activation(python: &PackageProgram) -> BTreeMap<String, String> {
     let own = python.program.parent().map(|folder| folder.display().to_string());
     let folders: Vec<String> = own.into_iter().chain(std::env::var("PATH").ok()).collect();
-    python.env.iter().cloned().chain([("PATH".to_owned(), folders.join(":"))]).collect()
+    python.env.iter().cloned().chain([("PATH".to_owned(), folders.join(":"))]).collect_map()
 }
 
 pub(super) fn directory(root: &Path, command: &Command) -> PathBuf {

@@ -7,6 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use launch::supervisor::{Port, Probe, Restart};
 use launch::{Kind, ProcessSpec};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind, Topology};
 use topology::name::ServiceName;
 
@@ -285,7 +286,7 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
         }
         Program::Package => {
             let PackageProgram { program, args, env, .. } = &shared.packages[&instance.service];
-            let (args, env) = (args.clone(), env.iter().cloned().collect());
+            let (args, env) = (args.clone(), env.iter().cloned().collect_map());
             Ok(ProcessSpec { args, env, cwd: Some(root.to_path_buf()), ..new(program) })
         }
         Program::Command(command) => {

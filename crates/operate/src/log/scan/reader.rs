@@ -10,6 +10,7 @@ use monitoring::omission::{Omission, OmissionReason};
 use monitoring::search::{Isolation, TransactionState};
 use provision::log::LogClient;
 use records::{Point, Record, timestamp};
+use schema::internal::CollectMap as _;
 use tokio::task::JoinHandle;
 
 use super::{LogScan, PartitionScan, Selection, look_up, omissions};
@@ -184,7 +185,7 @@ impl TopicReader {
 
     fn next_discovery(&self) -> impl Future<Output = Discovery> + use<> {
         let (client, request) = (self.log.client.clone(), self.request.clone());
-        let known: BTreeMap<_, _> = self.positions().collect();
+        let known: BTreeMap<_, _> = self.positions().collect_map();
         async move {
             tokio::time::sleep(DISCOVERY_INTERVAL).await;
             let leaders = client.leaders(std::slice::from_ref(&request.topic)).await;

@@ -9,6 +9,7 @@ use records::offsets::Commit;
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Cluster, Partitions};
+use schema::internal::CollectMap as _;
 
 use super::PathMigration;
 use crate::failure::Failure;
@@ -43,7 +44,7 @@ impl PathMigration<'_> {
             (partition.clone(), Range { from: one.min(other), to: Some(one.max(other)) })
         });
         interrupt::block_on(async {
-            let mut reader = log::read(&self.context.cluster, ranges.collect())?;
+            let mut reader = log::read(&self.context.cluster, ranges.collect_map())?;
             while let Some(record) = reader.next().await? {
                 if !record.is_watermark() {
                     return Ok(count);
@@ -88,7 +89,7 @@ impl InputOffsets {
         let next = |(partition, bounds): (&PartitionId, &Bounds)| {
             (partition.clone(), self.committed.get(partition).map_or(bounds.first, |(offset, _)| *offset))
         };
-        self.bounds.iter().map(next).collect()
+        self.bounds.iter().map(next).collect_map()
     }
 
     /// The present ends of the partitions, after any open transaction.
@@ -98,7 +99,7 @@ impl InputOffsets {
         let cluster = Cluster::new(properties).with_credentials(context.connection.credentials().clone());
         let partitions: Vec<PartitionId> = self.bounds.keys().cloned().collect();
         let bounds = Partitions::connect(&cluster, None)?.bounds(&partitions)?;
-        Ok(bounds.into_iter().map(|(partition, bounds)| (partition, bounds.end)).collect())
+        Ok(bounds.into_iter().map(|(partition, bounds)| (partition, bounds.end)).collect_map())
     }
 
     pub(super) fn metadata(&self) -> impl Iterator<Item = OffsetMetadata> {

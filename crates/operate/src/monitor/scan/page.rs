@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use monitoring::search::{MatchOrder, TransactionState};
 use records::Record;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 
 use super::criteria::Criteria;
@@ -176,7 +177,7 @@ impl Page {
         let entries = self.partitions.get_mut(&partition).expect("the partition was just found");
         let evicted = match self.order {
             MatchOrder::Offset => entries.split_off(&(offset, i64::MIN)),
-            MatchOrder::Timestamp => entries.remove_entry(&key).into_iter().collect(),
+            MatchOrder::Timestamp => entries.remove_entry(&key).into_iter().collect_map(),
         };
         if entries.is_empty() {
             self.partitions.remove(&partition);

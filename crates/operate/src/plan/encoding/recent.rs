@@ -11,6 +11,7 @@ use provision::internal::join_all;
 use provision::log::{FetchPosition, LogClient, LogEntry, LogError, LogRecord, Visibility};
 use records::internal::SchemaHeader;
 use records::partitions::PartitionId;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Side;
 
 /// The time limit for all topics.
@@ -155,7 +156,7 @@ impl TopicTails {
     async fn read_once(&mut self, mut topics: Vec<String>) -> (RecentRecords, BTreeSet<String>) {
         let started_at = Instant::now();
         topics.retain(|topic| !self.empty.contains(topic));
-        let recent: RecentRecords = topics.into_iter().map(|topic| (topic, Vec::new())).collect();
+        let recent: RecentRecords = topics.into_iter().map(|topic| (topic, Vec::new())).collect_map();
         let mut leaders = Vec::from_iter(std::mem::take(&mut self.by_leader));
         for (_, positions) in &mut leaders {
             positions.retain(|position| recent.contains_key(&position.partition.0));

@@ -6,6 +6,7 @@ use provision::log::LogClient;
 use provision::plan::Change;
 use provision::runs::Run;
 use provision::{Connection, Plan};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Side, Topic, Topology};
 
 use super::keys_move;
@@ -41,7 +42,7 @@ fn reverted_keys<'t>(topology: &'t Topology, run: &Run, plan: &Plan) -> Vec<(&'t
         Change::RegisterSchema(change) => Some((change.subject.as_str(), change.before.as_ref()?.id)),
         _ => None,
     });
-    let earlier: BTreeMap<&str, u32> = earlier.collect();
+    let earlier: BTreeMap<&str, u32> = earlier.collect_map();
     let mut reverted = Vec::new();
     for topic in topology.managed_topics().filter(|topic| !deleted_topics.contains(topic.name.as_str())) {
         if topic.is_unframed(Side::Key) {

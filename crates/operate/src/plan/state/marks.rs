@@ -8,6 +8,7 @@ use codec::flow_record::{History, Refusal};
 use provision::Connection;
 use records::Partitions;
 use records::offsets::Commit;
+use schema::internal::CollectMap as _;
 use topology::name::GroupId;
 
 use crate::failure::Failure;
@@ -100,11 +101,11 @@ impl GroupMarks {
             let Some(numbers) = client.of(topic)? else { continue };
             let own = status.partitions.iter().filter(|one| one.topic == *topic);
             let offsets: Offsets =
-                own.filter_map(|one| Some(((topic.clone(), one.partition), one.committed?))).collect();
+                own.filter_map(|one| Some(((topic.clone(), one.partition), one.committed?))).collect_map();
             let commit = if offsets.is_empty() {
                 let partitions: Vec<_> = numbers.into_iter().map(|number| (topic.clone(), number)).collect();
                 let starts: Offsets =
-                    client.bounds(&partitions)?.into_iter().map(|(id, bounds)| (id, bounds.first)).collect();
+                    client.bounds(&partitions)?.into_iter().map(|(id, bounds)| (id, bounds.first)).collect_map();
                 client.commit_replacing_metadata(&starts, |_| refusal.placeholder())?
             } else {
                 client.commit_replacing_metadata(&offsets, |metadata| refusal.mark(metadata))?

@@ -12,6 +12,7 @@ use provision::Connection;
 use provision::internal::{Observed, store_changed};
 use provision::plan::Notice;
 use records::{Cluster, Partitions};
+use schema::internal::CollectMap as _;
 use tokio::task::block_in_place;
 use topology::internal::compatibility::{StoreChange, allows_stranded_results};
 use topology::internal::ir::{self, Service, Topology};
@@ -55,7 +56,7 @@ pub(super) async fn conflicts(
     }
     let committed = provision::status::offset_metadata(connection, &groups).await.unwrap_or_default();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_millis().try_into().unwrap_or(0));
-    let declared = flows.values().map(|flow| (flow.group.clone(), flow.clone())).collect();
+    let declared = flows.values().map(|flow| (flow.group.clone(), flow.clone())).collect_map();
     let mut history = History { offsets: Vec::new(), declared, records, now };
     let (mut notices, mut marks) = (Vec::new(), RefusalMarks::default());
     // On a cluster of `up`, services have full access.
@@ -236,7 +237,7 @@ fn sampled(latest: &Sample) -> BTreeMap<String, FlowRecord> {
         let last = partitions.get(&0)?.iter().rfind(|record| record.key.as_deref() == Some(codec::flow_record::KEY))?;
         Some((topic.clone(), FlowRecord::read(last.value.as_deref()?)?))
     });
-    records.collect()
+    records.collect_map()
 }
 
 /// The offsets from which a processor would continue. Those under a renamed topic's earlier name are never overwritten.

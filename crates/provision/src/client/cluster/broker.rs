@@ -9,6 +9,7 @@ use krafka::__private::protocol::{
     MetadataRequest, MetadataResponse, VersionedDecode, VersionedEncode, versions,
 };
 use krafka::error::KrafkaError;
+use schema::internal::CollectMap as _;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -167,6 +168,6 @@ pub(super) async fn overrides(
     let known = response.results.into_iter().find(|result| result.error_code.is_ok());
     Ok(known.map(|result| {
         let set = result.configs.into_iter().filter(|entry| entry.config_source == DYNAMIC_TOPIC_CONFIG);
-        set.filter_map(|entry| Some((entry.name, entry.value?))).collect()
+        set.filter_map(|entry| Some((entry.name, entry.value?))).collect_map()
     }))
 }

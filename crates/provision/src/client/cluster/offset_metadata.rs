@@ -10,6 +10,7 @@ use krafka::__private::protocol::{
 };
 use krafka::admin::ListConsumerGroupOffsetsOptions;
 use krafka::error::{ErrorCode, KrafkaError};
+use schema::internal::CollectMap as _;
 
 use super::Cluster;
 use super::errors::failed;
@@ -25,7 +26,7 @@ impl Cluster {
         let offsets = self.admin.list_consumer_group_offsets(group, ListConsumerGroupOffsetsOptions::default()).await;
         let offsets = offsets.map_err(|error| failed("return the committed offsets of a group", error))?;
         let own = offsets.into_iter().filter(|(partition, _)| partition.topic == topic);
-        Ok(own.filter_map(|(partition, offset)| Some((partition.partition, offset.ok()?.metadata?))).collect())
+        Ok(own.filter_map(|(partition, offset)| Some((partition.partition, offset.ok()?.metadata?))).collect_map())
     }
 
     /// Commits one offset of a group without members, together with its metadata.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use krafka::__private::protocol::MetadataTopicResponse;
+use schema::internal::CollectMap as _;
 
 use super::topics::ConfigChanges;
 use super::{Cluster, broker};
@@ -95,7 +96,7 @@ impl Cluster {
             let known =
                 broker::metadata(&connection, names.to_vec()).await.map(|response| response.topics).unwrap_or_default();
             let known: BTreeMap<&str, &MetadataTopicResponse> =
-                known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect();
+                known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect_map();
             for name in names {
                 let wanted = topics[*name];
                 if !known.get(name).is_some_and(|topic| is_usable(topic, wanted)) {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use krafka::__private::network::BrokerConnection;
 use krafka::__private::protocol::MetadataResponse;
 use krafka::error::KrafkaError;
+use schema::internal::CollectMap as _;
 use thiserror::Error;
 use tokio::task::JoinSet;
 
@@ -152,7 +153,7 @@ impl LogClient {
             query.add(partition, *timestamp, None);
         }
         let broker = self.leader(leader, Purpose::Lookup).await?;
-        let mut offsets: BTreeMap<_, _> = query.send(&broker, visibility).await?.collect();
+        let mut offsets: BTreeMap<_, _> = query.send(&broker, visibility).await?.collect_map();
         Ok(times.iter().map(|(partition, _)| offsets.remove(partition).unwrap_or_else(unanswered)).collect())
     }
 

@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use crate::client::cluster::Cluster;
 use crate::engine::plan::Plan;
 use crate::model::error::{Error, Reason};
@@ -27,7 +29,7 @@ pub(crate) struct ClaimWriter<'a> {
 impl<'a> ClaimWriter<'a> {
     /// Records ownership of the resources that the plan is about to create, except those that already exist.
     pub(crate) async fn begin(cluster: &Cluster, plan: &'a Plan, preexisting: &BTreeSet<Claimed>) -> Self {
-        let steps: BTreeMap<&str, &Step> = plan.steps.iter().map(|step| (step.id.as_str(), step)).collect();
+        let steps: BTreeMap<&str, &Step> = plan.steps.iter().map(|step| (step.id.as_str(), step)).collect_map();
         let own = plan.claims.iter().filter(|claim| !preexisting.contains(&claim.claimed));
         let planned: Vec<_> = own.filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
         let new = planned.iter().filter(|(_, step)| step.change.adds());

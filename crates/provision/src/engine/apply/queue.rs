@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::lease::LeaseGuard;
 use crate::client::target::Target;
 use crate::engine::plan::Plan;
@@ -71,7 +73,7 @@ fn open_runs(plan: &Plan) -> impl Iterator<Item = &RunId> {
 /// The reviewed steps that are still needed; `None` if the fresh plan has a problem, a step or a risk that is new.
 fn remainder(reviewed: &Plan, fresh: Plan) -> Option<Plan> {
     let fresh = fresh.placed_as(reviewed).throttled(reviewed.throttle()).limited_to(reviewed).ok()?;
-    let known: BTreeMap<&str, &Step> = reviewed.steps.iter().map(|step| (step.id.as_str(), step)).collect();
+    let known: BTreeMap<&str, &Step> = reviewed.steps.iter().map(|step| (step.id.as_str(), step)).collect_map();
     let is_reviewed = |step: &Step| known.get(step.id.as_str()).is_some_and(|known| step.does_as_reviewed(known));
     let sees_less = fresh.is_incomplete() && !reviewed.is_incomplete();
     if fresh.is_blocked() || sees_less || !fresh.steps.iter().all(is_reviewed) {

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use crate::client::cluster::Cluster;
 use crate::client::cluster::ownership_log::now;
 use crate::engine::order;
@@ -71,7 +73,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
     let aged = cluster.measure(by_age.map(|(step, scope, _)| (step, scope, now())).collect()).await;
     let measured = cluster.measure(requests.collect()).await;
     let assessor = Assessor::new(&plan.steps, &observed, &uses);
-    let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect();
+    let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect_map();
     let excess = |step: &Step| {
         let mut records = 0;
         if let Change::DeleteTopic(change) = &step.change {
@@ -92,7 +94,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
             reviewed.growth(measured).or_else(|| reviewed.ageing(aged.get(&step.id)?))
         })
     };
-    Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect())
+    Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect_map())
 }
 
 /// Reads the cluster state that the risks of these steps depend on.
@@ -130,7 +132,7 @@ async fn observe(
     }
     order::observe_before(cluster, steps, &mut observed).await?;
     let deleted = deleted.into_iter().filter_map(|name| Some((name.to_owned(), observed.topics.get(name)?.partitions)));
-    let deleted: BTreeMap<String, u32> = deleted.collect();
+    let deleted: BTreeMap<String, u32> = deleted.collect_map();
     let uses = if deleted.is_empty() { BTreeMap::new() } else { cluster.topic_usage(&deleted).await? };
     Ok((observed, uses))
 }

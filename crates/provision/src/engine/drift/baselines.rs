@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::access::Acl;
 
 use super::unreadable::Unreadable;
@@ -83,7 +84,7 @@ fn check_topics(view: &Ownership<'_>, topics: &[&str], access: &ObservedAccess) 
         };
         (claimed, check)
     };
-    topics.iter().map(check).collect()
+    topics.iter().map(check).collect_map()
 }
 
 fn check_topic(view: &Ownership<'_>, topic: &Claimed, foreign: &[&Acl]) -> BaselineCheck {
@@ -152,7 +153,7 @@ fn version_differences(baseline: &Baseline, current: &Baseline) -> BTreeMap<Stri
         };
         Some((format!("version {version}"), change))
     };
-    baseline.versions.keys().chain(current.versions.keys()).filter_map(difference).collect()
+    baseline.versions.keys().chain(current.versions.keys()).filter_map(difference).collect_map()
 }
 
 fn setting_differences(baseline: &Baseline, current: &Baseline) -> BTreeMap<String, Override> {
@@ -164,7 +165,7 @@ fn setting_differences(baseline: &Baseline, current: &Baseline) -> BTreeMap<Stri
         .map(|(key, before, after)| {
             (key.to_owned(), Override { before: before.cloned(), after: after.cloned(), default: None })
         })
-        .collect()
+        .collect_map()
 }
 
 fn transition(before: &str, after: &str) -> Override {

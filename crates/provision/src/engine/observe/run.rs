@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use crate::client::cluster::Cluster;
 use crate::client::connection::Connection;
 use crate::client::registry::Client;
@@ -57,7 +59,7 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         }
         _ => None,
     });
-    let created: BTreeMap<String, u32> = created.collect();
+    let created: BTreeMap<String, u32> = created.collect_map();
     if !created.is_empty() {
         claims.uses = cluster.topic_usage(&created).await?;
     }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::access::{Pattern, Resource, Right};
 
 use super::Ownership;
@@ -113,7 +114,7 @@ impl Ownership<'_> {
             self.other_owner(claimed).filter(|_| is_own)?;
             Some((name.strip_prefix(prefix)?, (name.as_str(), claim)))
         });
-        topics.collect()
+        topics.collect_map()
     }
 
     /// Adds this environment to an ownership record. Environments that no longer share its prefix are removed; the plan
@@ -135,7 +136,7 @@ impl Ownership<'_> {
         let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
         let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.resource()).collect();
         let repairs = std::mem::take(&mut findings.repairs).into_iter();
-        let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect();
+        let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect_map();
         for (claimed, stored) in self.records {
             let is_tracked = own.may_share || !stored.environments.is_empty();
             if (is_tracked || !stored.protected_by.is_empty())

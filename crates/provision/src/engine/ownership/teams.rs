@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::Ownership;
 use super::handover::hand_over;
 use crate::model::problem::Problem;
@@ -22,7 +24,7 @@ impl Ownership<'_> {
     /// The records that differ from the manifest's external and unowned topics.
     pub(crate) fn external_uses(&self) -> ExternalUses {
         let recorded = self.claims.external.iter().filter(|used| used.manifest == self.claimant.manifest);
-        let mut recorded: BTreeMap<&str, &ExternalUse> = recorded.map(|used| (used.topic.as_str(), used)).collect();
+        let mut recorded: BTreeMap<&str, &ExternalUse> = recorded.map(|used| (used.topic.as_str(), used)).collect_map();
         let is_new = |wanted: &ExternalUse| {
             let differs = |used: &ExternalUse| *wanted != ExternalUse { origin: wanted.origin.clone(), ..used.clone() };
             recorded.remove(wanted.topic.as_str()).is_none_or(|used| differs(used) && self.is_own(used))

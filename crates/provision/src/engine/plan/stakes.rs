@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 
 use super::Plan;
@@ -53,7 +54,7 @@ pub struct Unreviewed {
 /// The steps that delete records whose loss `saved` has not shown. Records that cannot be counted may exist.
 pub fn unreviewed_losses(plan: &Plan, saved: Option<&Plan>) -> Vec<Unreviewed> {
     let shown = saved.into_iter().flat_map(|saved| saved.stakes.iter().flatten());
-    let shown: BTreeMap<&str, &Stake> = shown.map(|stake| (stake.step.as_str(), stake)).collect();
+    let shown: BTreeMap<&str, &Stake> = shown.map(|stake| (stake.step.as_str(), stake)).collect_map();
     let count = |stake: &Stake| stake.measured.as_ref().map(|measured| measured.records);
     let unreviewed = |stake: &Stake| {
         let why = match (count(stake), shown.get(stake.step.as_str()).copied().map(count)) {

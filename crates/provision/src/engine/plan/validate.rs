@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::Plan;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::batch::batches;
@@ -99,5 +101,8 @@ fn total(change: &AddPartitions) -> (&str, u32) {
 }
 
 fn configs(change: &AlterConfig) -> (&str, ConfigChanges<'_>) {
-    (change.topic.as_str(), change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect())
+    (
+        change.topic.as_str(),
+        change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect_map(),
+    )
 }

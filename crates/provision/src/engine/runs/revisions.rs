@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
@@ -49,7 +50,7 @@ pub async fn history(connection: &Connection, manifest: &str) -> Result<History,
     let run_log = Cluster::connect(connection).await?.run_log().await?;
     let runs = run_log.runs();
     let revisions = runs.runs.iter().filter_map(|run| Some((run.id.clone(), run_log.provenance(&run.id)?.revision?)));
-    let revisions = revisions.collect();
+    let revisions = revisions.collect_map();
     Ok(History { runs, revisions, last_applied: run_log.last_applied(manifest) })
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use bytes::{Bytes, BytesMut};
 use krafka::__private::protocol::{ApiKey, Decode as _, Encode as _, KafkaString, TryEncode as _};
 use krafka::error::{ErrorCode, KrafkaError};
+use schema::internal::CollectMap as _;
 use topology::internal::access::Operation;
 
 use super::wire::{OPERATIONS, list, string, to_code};
@@ -83,7 +84,7 @@ fn metadata(response: &mut Bytes) -> Result<Authorized, KrafkaError> {
         let operations = i32::decode(topic)?;
         Ok((name, (Operations(if code == ErrorCode::TopicAuthorizationFailed { 0 } else { operations }), code.is_ok())))
     })?;
-    Ok(Authorized { topics: topics.into_iter().collect(), cluster: Operations(i32::decode(response)?) })
+    Ok(Authorized { topics: topics.into_iter().collect_map(), cluster: Operations(i32::decode(response)?) })
 }
 
 /// Skips the error code, then the index, leader and epoch, then three lists of replicas.

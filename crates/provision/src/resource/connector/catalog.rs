@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use database::internal::{Catalog, Dialect, Source};
+use schema::internal::CollectMap as _;
 use topology::convert::internal::property;
 use topology::internal::ir::{ConfigPart, ConfigReference, ConfigText, DatabaseKind};
 
@@ -39,7 +40,7 @@ pub fn take_observed_catalogs(connection: &Connection) -> Catalogs {
 pub(crate) async fn read(connection: &Connection, sources: Vec<(&str, &Config)>) -> Catalogs {
     match connection.connect_settings() {
         Some(settings) => read_catalogs(sources, &settings.root, &*settings.lookup).await,
-        None => sources.into_iter().map(|(name, _)| (name.to_owned(), Err(NO_WORKERS.to_owned()))).collect(),
+        None => sources.into_iter().map(|(name, _)| (name.to_owned(), Err(NO_WORKERS.to_owned()))).collect_map(),
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
@@ -126,7 +127,7 @@ impl ConnectClient {
             let info = info?;
             Some((name, (self.redacted_status(status?, &info.config), info)))
         };
-        Ok(listed.into_iter().filter_map(redacted).collect())
+        Ok(listed.into_iter().filter_map(redacted).collect_map())
     }
 
     /// The status of a connector; `None` if it does not exist, or has no status yet.
@@ -194,7 +195,7 @@ impl ConnectClient {
         let listed = self.request("GET", "/connectors?expand=info", None);
         let listed: BTreeMap<String, Expanded> =
             listed.map_err(|refusal| self.error("list its connectors", refusal))?;
-        Ok(listed.into_iter().filter_map(|(name, entry)| Some((name, entry.info?))).collect())
+        Ok(listed.into_iter().filter_map(|(name, entry)| Some((name, entry.info?))).collect_map())
     }
 
     /// The definition of a connector. A worker responds only after it has handled all earlier changes.
@@ -322,5 +323,5 @@ pub(super) fn path(name: &str, part: &str) -> String {
 /// Reads a configuration. Old workers accept `null` values, which mean that a key is not set.
 fn without_nulls<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<RawConfig, D::Error> {
     let config = BTreeMap::<String, Option<String>>::deserialize(deserializer)?;
-    Ok(config.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
+    Ok(config.into_iter().filter_map(|(key, value)| Some((key, value?))).collect_map())
 }

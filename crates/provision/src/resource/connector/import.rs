@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::import::FoundConnector;
 use topology::internal::ir::ConnectorKind;
 
@@ -24,6 +25,6 @@ impl ConnectClient {
             }
             (name, connector)
         });
-        Ok(found.collect())
+        Ok(found.collect_map())
     }
 }

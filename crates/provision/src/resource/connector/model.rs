@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 use topology::internal::ir::{ConfigText, Connector, ConnectorKind, SourceModel, Topology};
 
@@ -138,7 +139,7 @@ impl DesiredConnector {
             let desired = Self { kind, config, capture, writes, source_tables, target_table, unchecked_keys, topics };
             (connector.name.to_string(), desired)
         };
-        topology.existing_connectors().map(desired).collect()
+        topology.existing_connectors().map(desired).collect_map()
     }
 
     /// Whether it has brokers of its own, instead of those of the workers.
@@ -202,7 +203,7 @@ impl ConnectorDefinition {
 
     /// The values that drift compares.
     pub(crate) fn settings(&self) -> BTreeMap<String, String> {
-        self.config.iter().map(|(key, value)| (key.clone(), value.shown(key))).collect()
+        self.config.iter().map(|(key, value)| (key.clone(), value.shown(key))).collect_map()
     }
 }
 

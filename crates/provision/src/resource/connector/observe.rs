@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{ConfigText, ConnectorKind, Topology};
 
 use super::client::{ConnectClient, Info};
@@ -49,7 +50,7 @@ pub(crate) async fn declared(
         Claimed::Connector(name) => Some((name.clone(), Wanted { is_to_be_deleted, ..Wanted::default() })),
         _ => None,
     });
-    let wanted = declared.chain(removed).collect();
+    let wanted = declared.chain(removed).collect_map();
     observe(connection, wanted, (observed, claims)).await?;
     if observed.connect.connectors.available().is_some() && claims.log.available().is_some() {
         let is_new = |name: &str| observed.connect.get(name).is_none();
@@ -87,7 +88,7 @@ pub(crate) async fn of_run(
             Wanted { earlier, later, is_to_be_deleted: change.adds(), ..Wanted::default() },
         ))
     });
-    let wanted = wanted.collect();
+    let wanted = wanted.collect_map();
     observe(connection, wanted, state).await
 }
 
@@ -240,7 +241,7 @@ pub fn connector_statuses(
         let is_shown = declared.get(&name).is_none_or(|it| is_declared(&it.config, &info.config, &client.lookup));
         (name, is_shown.then_some(status))
     };
-    Ok(client.statuses()?.into_iter().map(checked).collect())
+    Ok(client.statuses()?.into_iter().map(checked).collect_map())
 }
 
 impl Info {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use schema::suggest::nearest;
 use topology::internal::ir::{ConfigPart, ConfigText, ConnectorKind};
 
@@ -208,7 +209,7 @@ impl Check {
             validation.configs.iter().filter_map(|entry| entry.definition.as_ref().filter(|key| key.is_password()));
         let secrets = resolved.chain(passwords.filter_map(|key| self.raw.get(&key.name))).enumerate();
         let mut known: BTreeMap<String, String> =
-            secrets.map(|(index, value)| (format!("{index}.password"), value.clone())).collect();
+            secrets.map(|(index, value)| (format!("{index}.password"), value.clone())).collect_map();
         known.extend(self.raw.clone());
         let errors = values().flat_map(|seen| seen.errors.iter().map(move |error| (&seen.name, error)));
         let one_line = |error: &str| error.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use pbkdf2::pbkdf2_hmac;
+use schema::internal::CollectMap as _;
 use sha2::Sha256;
 use topology::internal::ir::{ConfigText, Connector};
 
@@ -153,7 +154,7 @@ impl Values {
             });
             (key, value)
         };
-        config.into_iter().map(value).collect()
+        config.into_iter().map(value).collect_map()
     }
 }
 

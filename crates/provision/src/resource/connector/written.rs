@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{ConfigText, Connector, Topology};
 
 /// What is shown and stored in place of a secret that the manifest contains. It differs from `<secret>`, an unknown value, so
@@ -19,9 +20,9 @@ impl WrittenConfigs {
     pub(super) fn of(topology: &Topology) -> Self {
         let written = |connector: &Connector| {
             let config = connector.config.iter().map(|(key, entry)| (key.clone(), entry.value.value.clone()));
-            (connector.name.to_string(), config.collect())
+            (connector.name.to_string(), config.collect_map())
         };
-        Self(Arc::new(topology.existing_connectors().map(written).collect()))
+        Self(Arc::new(topology.existing_connectors().map(written).collect_map()))
     }
 
     /// The values of a key in all connectors.

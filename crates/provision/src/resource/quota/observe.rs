@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use krafka::admin::{ClientQuotaEntity, ClientQuotaFilter, DescribeClientQuotasOptions};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
 
 use crate::client::cluster::Cluster;
@@ -23,10 +24,10 @@ impl Cluster {
         };
         let quotas = response.into_iter().filter_map(|(entity, values)| {
             let limit = |usage: Usage| Some((usage, Limit::try_from(*values.get(usage.as_str())?).ok()?));
-            let limits: Limits = Usage::ALL.into_iter().filter_map(limit).collect();
+            let limits: Limits = Usage::ALL.into_iter().filter_map(limit).collect_map();
             Some((clients(&entity)?, limits)).filter(|(_, limits)| !limits.is_empty())
         });
-        let sorted: BTreeMap<Clients, Limits> = quotas.collect();
+        let sorted: BTreeMap<Clients, Limits> = quotas.collect_map();
         Ok(Reply::Told(sorted.into_iter().map(|(clients, limits)| Quota { clients, limits }).collect()))
     }
 }

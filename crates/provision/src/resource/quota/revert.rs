@@ -1,5 +1,6 @@
 //! The inverse of a change to a quota.
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Limit, Usage};
 
 use super::diff::limits_of;
@@ -11,7 +12,7 @@ use crate::resource::state::Observed;
 pub(crate) fn reversal(SetQuota { clients, limits }: &SetQuota) -> Reversal {
     let swap =
         |(usage, limit): (&Usage, &LimitChange)| (*usage, LimitChange { before: limit.after, after: limit.before });
-    Reversal::by(Change::SetQuota(SetQuota { clients: clients.clone(), limits: limits.iter().map(swap).collect() }))
+    Reversal::by(Change::SetQuota(SetQuota { clients: clients.clone(), limits: limits.iter().map(swap).collect_map() }))
 }
 
 pub(crate) fn check(change: &SetQuota, observed: &Observed) -> RevertState {

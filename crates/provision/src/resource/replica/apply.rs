@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use krafka::admin::{AlterPartitionReassignmentsOptions, ElectLeadersOptions, ElectionType, TopicPartition};
 use krafka::error::KrafkaError;
+use schema::internal::CollectMap as _;
 use tokio::time::Instant;
 
 use super::model::{CancelReassignment, LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
@@ -182,7 +183,7 @@ pub(crate) async fn finish<'a>(
 
 /// Completes a finished reassignment: waits until every broker has the new assignment, and elects preferred leaders.
 async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), ItemResponse> {
-    let wanted = partition_ids(change).map(|(id, partition)| (id, partition.after.clone())).collect();
+    let wanted = partition_ids(change).map(|(id, partition)| (id, partition.after.clone())).collect_map();
     let is_assigned = cluster.wait_until_placed(&wanted, PROPAGATION_TIMEOUT).await;
     restore_min_isr(cluster, change).await;
     if !is_assigned {

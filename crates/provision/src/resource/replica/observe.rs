@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use krafka::admin::{DescribeLogDirsOptions, ListPartitionReassignmentsOptions, PartitionReassignment, TopicPartition};
 use krafka::{PartitionInfo, TopicInfo};
+use schema::internal::CollectMap as _;
 use tokio::time::timeout;
 
 use super::model::{PlacedBroker, PlacedPartition, Placement};
@@ -38,7 +39,7 @@ impl Cluster {
         let topics = metadata.topics_arc();
         let placed = topics.iter().map(|topic| (topic.name.clone(), placed(topic, &running)));
         let chosen = placed.filter(|(name, partitions)| partitions.iter().any(|partition| is_chosen(name, partition)));
-        let mut placement = Placement { is_reassigning, topics: chosen.collect(), ..Placement::default() };
+        let mut placement = Placement { is_reassigning, topics: chosen.collect_map(), ..Placement::default() };
         if placement.topics.is_empty() {
             return placement;
         }
@@ -94,7 +95,7 @@ impl Cluster {
     /// The target replicas of the partitions that are being reassigned.
     pub(super) async fn targets(&self) -> Result<BTreeMap<PartitionId, Vec<i32>>, Error> {
         let running = self.reassignments().await?.into_iter();
-        Ok(running.map(|(id, running)| ((id.topic, id.partition), target(&running))).collect())
+        Ok(running.map(|(id, running)| ((id.topic, id.partition), target(&running))).collect_map())
     }
 
     /// Waits until every live broker reports these replica assignments. Returns `false` on timeout.
@@ -125,7 +126,7 @@ impl Cluster {
                     .iter()
                     .map(move |partition| ((name.clone(), partition.partition_index), &partition.replica_nodes))
             });
-            let known: BTreeMap<PartitionId, &Vec<i32>> = partitions.collect();
+            let known: BTreeMap<PartitionId, &Vec<i32>> = partitions.collect_map();
             if !wanted.iter().all(|(id, brokers)| known.get(id) == Some(&brokers)) {
                 return false;
             }

@@ -13,6 +13,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::model::{PlacedBroker, PlacedPartition, Placement};
 
 #[derive(Debug)]
@@ -36,7 +38,7 @@ impl<'a> Placer<'a> {
         let broker = |(id, broker): (&i32, &'a PlacedBroker)| {
             (*id, BrokerLoad { rack: broker.rack.as_deref(), replicas: broker.replicas })
         };
-        Self { brokers: placement.brokers.iter().map(broker).collect() }
+        Self { brokers: placement.brokers.iter().map(broker).collect_map() }
     }
 
     /// The replicas of each partition of a topic, with the preferred leader first; `None` if there are too few brokers.

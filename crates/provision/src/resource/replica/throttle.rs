@@ -9,6 +9,8 @@ mod rates;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
+
 use self::records::{BrokerThrottle, Rates, Throttles, TopicThrottle, throttled_replicas};
 use super::apply::all_done;
 use super::model::{Reassign, ReassignedPartition};
@@ -61,7 +63,7 @@ impl<'c> Throttler<'c> {
         }
         unless_forbidden(self.cluster.write_throttles(new.entries()).await)?;
         let rates = new.brokers.keys().map(|broker| (*broker, Rates([Some(rate.to_string()), Some(rate.to_string())])));
-        let rates = rates.collect();
+        let rates = rates.collect_map();
         self.own = new;
         self.set_lists(&lists).await?;
         self.set_rates(&rates).await
@@ -97,7 +99,7 @@ impl<'c> Throttler<'c> {
             let list = throttled_replicas(&topics.get(name)?.config);
             Some((name.as_str(), [0, 1].map(|side| &list[side] - &own.added[side])))
         });
-        self.set_lists(&lists.collect()).await?;
+        self.set_lists(&lists.collect_map()).await?;
         recorded.brokers.retain(|broker, _| restored.as_ref().is_ok_and(|restored| restored.contains(broker)));
         let done = Throttles { topics: lifted, brokers: recorded.brokers };
         self.own.topics.retain(|name, _| !done.topics.contains_key(name));
@@ -116,7 +118,7 @@ impl<'c> Throttler<'c> {
         let changed = original.filter(|(broker, original)| {
             *original != current[broker] && !(original.is_unset() && in_use.contains(broker))
         });
-        self.set_rates(&changed.collect()).await?;
+        self.set_rates(&changed.collect_map()).await?;
         Ok(current.into_keys().collect())
     }
 
@@ -169,7 +171,9 @@ impl<'c> Throttler<'c> {
         let values: Vec<_> = lists.iter().map(|(topic, lists)| (*topic, lists.each_ref().map(joined))).collect();
         let changes: Vec<(&str, ConfigChanges<'_>)> = values
             .iter()
-            .map(|(topic, values)| (*topic, KEPT_CONFIG.into_iter().zip(values.iter().map(Option::as_deref)).collect()))
+            .map(|(topic, values)| {
+                (*topic, KEPT_CONFIG.into_iter().zip(values.iter().map(Option::as_deref)).collect_map())
+            })
             .collect();
         let Some((topic, last)) = changes.last() else { return Ok(()) };
         all_done(self.cluster.alter_configs(&changes).await)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use schema::compatibility::Level;
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 use topology::internal::ir::Mode;
 
@@ -33,7 +34,7 @@ impl Client {
             return Ok(subjects
                 .into_iter()
                 .map(|name| (name, Err("the global settings are withheld".to_owned())))
-                .collect());
+                .collect_map());
         };
         let requests: Vec<_> =
             subjects.into_iter().map(|name| move |client: &Self| (client.subject_state(&name, level), name)).collect();

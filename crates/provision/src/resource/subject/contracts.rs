@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::repeat;
 
 use schema::compatibility::{self, Failure, Level, Older, Policy, Report};
+use schema::internal::CollectMap as _;
 use schema::{Document, Referenced, Source, Strictness};
 use topology::Diagnostic;
 use topology::internal::compatibility::{Declared, Texts, audiences, deployment_order, findings, version_not_compared};
@@ -30,7 +31,7 @@ pub fn check(desired: &Desired, observed: &Observed) -> BTreeMap<Subject, Report
         let report = compare(&new, &older, wanted, registry);
         Some((subject.clone(), report))
     });
-    reports.collect()
+    reports.collect_map()
 }
 
 /// Like [`check`], but returns diagnostics for the user's files, at the levels that the manifest sets. The registered

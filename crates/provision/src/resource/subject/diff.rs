@@ -6,6 +6,7 @@ mod earlier;
 use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
+use schema::internal::CollectMap as _;
 use topology::internal::ir::Mode;
 
 use super::model::{
@@ -96,7 +97,7 @@ fn other_settings(name: &Subject, desired: &DesiredSubject, seen: Option<&Observ
     ];
     let changed = pairs.into_iter().filter(|(_, before, after)| before != after);
     let config: BTreeMap<String, Override> =
-        changed.map(|(key, before, after)| (key.to_owned(), Override { before, after, default: None })).collect();
+        changed.map(|(key, before, after)| (key.to_owned(), Override { before, after, default: None })).collect_map();
     if config.is_empty() {
         return;
     }

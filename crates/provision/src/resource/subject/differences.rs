@@ -11,6 +11,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use schema::{Document, Format};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -65,7 +66,7 @@ pub(super) fn title(schema: &str, format: Format) -> String {
 }
 
 fn compare(old: &[Part], new: &[Part]) -> Vec<Difference> {
-    let before: BTreeMap<&str, &str> = old.iter().map(|part| (part.path.as_str(), part.text.as_str())).collect();
+    let before: BTreeMap<&str, &str> = old.iter().map(|part| (part.path.as_str(), part.text.as_str())).collect_map();
     let after: BTreeSet<&str> = new.iter().map(|part| part.path.as_str()).collect();
     let here = new.iter().filter_map(|part| match before.get(part.path.as_str()) {
         None => Some(Difference::Added(part.to_string())),

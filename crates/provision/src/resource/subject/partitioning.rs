@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
+use schema::internal::CollectMap as _;
 use serde_json::json;
 use topology::internal::ir::{FlowRole, FlowTopic, Service, Side, Topic, Topology};
 use topology::name::TopicName;
@@ -52,7 +53,7 @@ impl Partitioning {
         for (service, processor) in topology.processors().filter(|(_, processor)| processor.has_state()) {
             let internal = topology.flow_topics(service);
             for topic in &internal {
-                let pins: BTreeMap<_, _> = topology.partitioning_subjects(service, topic).into_iter().collect();
+                let pins: BTreeMap<_, _> = topology.partitioning_subjects(service, topic).into_iter().collect_map();
                 for (schema, subject) in topic.subjects(topology, Side::Key) {
                     let Some(pin) = pins.get(&schema) else { continue };
                     partitioning.pins.entry(Subject(pin.as_str().into())).or_default().insert(Subject(subject.into()));

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::compatibility::{self, Difference, Failure, Level, Older, Policy};
+use schema::internal::CollectMap as _;
 use schema::{Document, Format, Referenced, Source, Strictness};
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +52,7 @@ impl ReaderSchema {
             let references = references.iter().map(|to| (to.name.to_string(), to.text.to_string())).collect();
             Some((name.clone(), Some(Self { format, schema: text.to_string(), references })))
         };
-        subjects.iter().filter_map(reader).collect()
+        subjects.iter().filter_map(reader).collect_map()
     }
 
     /// Checks whether this schema reads the records of `writer`.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
 use topology::name::TopicName;
 
 use super::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic, ObservedTopic, has_replicas};
@@ -190,7 +191,7 @@ pub(crate) async fn finish_partitions<'a>(
         return;
     }
     let wanted: BTreeMap<String, u32> =
-        growing.iter().map(|(_, topic, partitions)| (topic.to_string(), *partitions)).collect();
+        growing.iter().map(|(_, topic, partitions)| (topic.to_string(), *partitions)).collect_map();
     let timeout = leader_timeout(wanted.values().sum());
     let missing = cluster.wait_until_usable(wanted, timeout, |topics| journal.emit(Event::Waiting { topics })).await;
     for (step, topic, _) in growing {
@@ -262,7 +263,7 @@ impl TopicChange for AlterConfig {
 }
 
 fn changed(change: &AlterConfig) -> ConfigChanges<'_> {
-    change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect()
+    change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect_map()
 }
 
 /// Deletes one batch of topics, and returns those that had to wait for the mutation quota. A topic that no longer exists

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use codec::flow_record::CHANGELOG_SUFFIX;
+use schema::internal::CollectMap as _;
 use topology::name::TopicName;
 
 use super::model::{
@@ -213,7 +214,7 @@ pub(super) fn overrides(desired: &DesiredTopic, observed: &ObservedTopic) -> BTr
         let default = (before.is_none() || after.is_none()).then(|| observed.defaults.get(key).cloned()).flatten();
         (key.clone(), Override { before, after, default })
     };
-    set.chain(reset).map(with_default).collect()
+    set.chain(reset).map(with_default).collect_map()
 }
 
 /// The problem to report for a topic with active consumers. `action` is a participle, such as `deleted`.

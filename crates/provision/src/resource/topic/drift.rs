@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::diff::overrides;
 use super::model::{DEFAULT_REPLICAS, DesiredTopic, ObservedTopic};
 use crate::model::config::Override;
@@ -38,5 +40,5 @@ fn differences(wanted: &DesiredTopic, seen: &ObservedTopic) -> BTreeMap<String, 
     });
     let config = overrides(wanted, seen).into_iter();
     let config = config.map(|(key, value)| (key, Override { before: value.after, after: value.before, ..value }));
-    numbers.chain(config).collect()
+    numbers.chain(config).collect_map()
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::sync::{Arc, LazyLock};
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 use topology::internal::ir::{FailureTopic, FlowTopic, Replicas, Service, Side, SubjectNameStrategy, Topic, Topology};
 use topology::name::TopicName;
@@ -169,7 +170,7 @@ impl DesiredTopic {
             partitions: topic.partitions.get(),
             keeps_partitions: topic.keeps_partitions,
             replication_factor: stored_replicas(topic.replication_factor),
-            config: topic.config.into_iter().collect(),
+            config: topic.config.into_iter().collect_map(),
         }
     }
 
@@ -178,7 +179,7 @@ impl DesiredTopic {
             partitions: topic.partitions.get(),
             keeps_partitions: false,
             replication_factor: stored_replicas(topic.replication_factor),
-            config: topic.config.into_iter().collect(),
+            config: topic.config.into_iter().collect_map(),
         }
     }
 
@@ -187,7 +188,7 @@ impl DesiredTopic {
             partitions: topic.partitions.value.get(),
             keeps_partitions: false,
             replication_factor: stored_replicas(topic.replication_factor.value),
-            config: topic.config.iter().map(|(key, value)| (key.clone(), value.value.clone())).collect(),
+            config: topic.config.iter().map(|(key, value)| (key.clone(), value.value.clone())).collect_map(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
 use topology::name::TopicName;
 
 use super::model::DesiredTopic;
@@ -27,7 +28,7 @@ pub async fn recreate_topics(connection: &Connection, desired: &Desired, topics:
     let cluster = Cluster::connect(connection).await?;
     delete(&cluster, topics).await?;
     let declared = topics.iter().filter_map(|name| Some((name.as_str(), desired.topics.get(name)?)));
-    create(&cluster, declared.collect()).await
+    create(&cluster, declared.collect_map()).await
 }
 
 async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
@@ -47,7 +48,7 @@ async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
 }
 
 async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -> Result<(), Error> {
-    let wanted = missing.iter().map(|(name, topic)| ((*name).to_owned(), topic.partitions)).collect();
+    let wanted = missing.iter().map(|(name, topic)| ((*name).to_owned(), topic.partitions)).collect_map();
     let mut polling = Polling::every(POLL_INTERVAL).timeout(PROPAGATION_TIMEOUT);
     while !missing.is_empty() {
         let topics: Vec<TopicToCreate<'_>> =

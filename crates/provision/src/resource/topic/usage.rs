@@ -7,6 +7,7 @@ use krafka::admin::{
     GroupOffset, GroupType, ListConsumerGroupsOptions, OffsetSpec, TopicPartition,
 };
 use krafka::error::{ErrorCode, KrafkaError};
+use schema::internal::CollectMap as _;
 
 use super::model::{TopicReader, TopicUse};
 use super::rename::observe::PROGRESS_GROUP_PREFIX;
@@ -38,7 +39,7 @@ impl Cluster {
             let readers = by_topic.remove(&topic).unwrap_or_default();
             (topic, TopicUse { records, readers, hidden_groups: hidden.clone() })
         });
-        Ok(uses.collect())
+        Ok(uses.collect_map())
     }
 
     /// Counts the records of each topic. Fails if a partition does not respond, so that its topic is not deleted.
@@ -47,10 +48,10 @@ impl Cluster {
         let partitions: BTreeMap<(String, i32), u64> = topics
             .iter()
             .flat_map(|(topic, partitions)| numbers(*partitions).map(|number| ((topic.clone(), number), 0)))
-            .collect();
+            .collect_map();
         let begins = self.offsets(&partitions, OffsetSpec::Earliest).await?;
         let ends = self.offsets(&partitions, OffsetSpec::Latest).await?;
-        let mut records: BTreeMap<String, u64> = topics.keys().map(|topic| (topic.clone(), 0)).collect();
+        let mut records: BTreeMap<String, u64> = topics.keys().map(|topic| (topic.clone(), 0)).collect_map();
         for partition in partitions.into_keys() {
             let (Some(begin), Some(end)) = (begins.get(&partition), ends.get(&partition)) else {
                 return Err(leader_unavailable(&partition));
@@ -91,7 +92,7 @@ impl Cluster {
             let mut members = description.as_ref().map(members_by_topic).unwrap_or_default();
             if members.is_empty() && is_alive(&group) {
                 // The group is about to rebalance, or its protocol does not expose assignments.
-                members = committed_offsets.iter().map(|topic| (topic.clone(), 1)).collect();
+                members = committed_offsets.iter().map(|topic| (topic.clone(), 1)).collect_map();
             }
             let touched: BTreeSet<String> = committed_offsets.into_iter().chain(members.keys().cloned()).collect();
             for topic in touched.into_iter().filter(|topic| topics.contains_key(topic)) {
@@ -170,7 +171,7 @@ impl Cluster {
                 Some((step, topic, ids, cutoff, at))
             })
             .collect();
-        let ids = selected.iter().flat_map(|(_, _, ids, ..)| ids).map(|id| (id.clone(), 0)).collect();
+        let ids = selected.iter().flat_map(|(_, _, ids, ..)| ids).map(|id| (id.clone(), 0)).collect_map();
         let begins = self.offsets(&ids, OffsetSpec::Earliest).await.unwrap_or_default();
         let ends = self.offsets(&ids, OffsetSpec::Latest).await.unwrap_or_default();
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
@@ -198,7 +199,7 @@ impl Cluster {
             }
             Some((step.id.clone(), measurement))
         });
-        measured.collect()
+        measured.collect_map()
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use krafka::admin::DescribeUserScramCredentialsOptions;
 use krafka::error::KrafkaError;
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{Credentials, ScramMechanism};
 
 use crate::client::cluster::Cluster;
@@ -26,9 +27,9 @@ impl Cluster {
             let known = infos.ok()?.into_iter().filter_map(|info| {
                 Some((mechanism(info.mechanism)?, u32::try_from(info.iterations).unwrap_or_default()))
             });
-            Some((name, known.collect()))
+            Some((name, known.collect_map()))
         };
-        Ok(Reply::Told(response.into_iter().filter_map(credentials).collect()))
+        Ok(Reply::Told(response.into_iter().filter_map(credentials).collect_map()))
     }
 }
 

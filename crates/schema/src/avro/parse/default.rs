@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{JavaRejects, Validation};
 use crate::avro::model::{Field, NamedKind, Place, Schemas, Symbol, Type, TypeId};
+use crate::collect::CollectMap as _;
 use crate::json::{Json, JsonKind, Member, java_double};
 use crate::{Finding, Span};
 
@@ -220,7 +221,7 @@ impl<'a> Checker<'a> {
 
 impl<'a> RecordIndex<'a> {
     fn new(fields: &'a [Field]) -> Self {
-        let by_name = fields.iter().enumerate().map(|(position, field)| (&*field.name, position)).collect();
+        let by_name = fields.iter().enumerate().map(|(position, field)| (&*field.name, position)).collect_map();
         let required = fields.iter().enumerate().filter(|(_, field)| field.default.is_none());
         Self { by_name, required: required.map(|(position, _)| position).collect() }
     }

@@ -13,6 +13,7 @@ use super::model::{Key, Kind, Part, Schema};
 use super::pattern::Patterns;
 use super::rule::extra;
 use super::value;
+use crate::collect::CollectMap as _;
 use crate::compatibility::{Effect, Policy};
 use crate::json::Json;
 use crate::json_schema::Node;
@@ -142,7 +143,7 @@ impl<'a> Comparison<'a> {
             Kind::Const(value) => std::slice::from_ref(*value),
             _ => &[],
         };
-        let make = || Rc::new(values.iter().map(|json| (value::key(json), json)).collect());
+        let make = || Rc::new(values.iter().map(|json| (value::key(json), json)).collect_map());
         self.values.entry(schema.part().key()).or_insert_with(make).clone()
     }
 

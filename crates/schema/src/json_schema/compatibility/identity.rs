@@ -6,6 +6,7 @@ use super::comparison::Comparison;
 use super::finding::{Places, Wanted};
 use super::model::Part;
 use super::value;
+use crate::collect::CollectMap as _;
 use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Document, Node};
 
@@ -190,7 +191,7 @@ fn constraining_keywords<'a>(node: Node<'a>) -> BTreeMap<&'a str, &'a Json> {
         _ => &[],
     };
     let keyword = |member: &&'a Member| !NON_CONSTRAINING.contains(&&*member.key);
-    members.iter().filter(keyword).map(|member| (&*member.key, &member.value)).collect()
+    members.iter().filter(keyword).map(|member| (&*member.key, &member.value)).collect_map()
 }
 
 type Subtree<'a> = (Node<'a>, &'a Json);

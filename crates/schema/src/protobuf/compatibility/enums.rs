@@ -6,11 +6,13 @@ use prost_reflect::{EnumDescriptor, EnumValueDescriptor};
 
 use super::comparison::{Comparison, Locator, Path, Sides};
 use super::rules::Kind;
+use crate::collect::CollectMap as _;
 
 impl Comparison<'_> {
     pub(super) fn compare_enums(&mut self, path: Path, enums: &Sides<Vec<EnumDescriptor>>) {
-        let by_name = enums
-            .map(|enums| -> BTreeMap<_, _> { enums.iter().map(|enum_type| (enum_type.name(), enum_type)).collect() });
+        let by_name = enums.map(|enums| -> BTreeMap<_, _> {
+            enums.iter().map(|enum_type| (enum_type.name(), enum_type)).collect_map()
+        });
         for writer in &enums.writer {
             let path = self.enter(path, writer.name());
             if let Some(reader) = by_name.reader.get(writer.name()) {

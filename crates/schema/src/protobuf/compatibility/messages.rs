@@ -7,6 +7,7 @@ use prost_reflect::{EnumDescriptor, FieldDescriptor, MessageDescriptor};
 use super::comparison::{Comparison, Locator, Path, Sides};
 use super::oneofs::Oneofs;
 use super::rules::Kind;
+use crate::collect::CollectMap as _;
 use crate::compatibility::Direction;
 
 impl Comparison<'_> {
@@ -146,7 +147,7 @@ impl Comparison<'_> {
 /// Indexes messages by name, with their positions. Generated map entry messages are not counted.
 fn by_name(messages: &[MessageDescriptor]) -> BTreeMap<String, (usize, &MessageDescriptor)> {
     let written = messages.iter().filter(|message| !message.is_map_entry());
-    written.enumerate().map(|(position, message)| (message.name().to_owned(), (position, message))).collect()
+    written.enumerate().map(|(position, message)| (message.name().to_owned(), (position, message))).collect_map()
 }
 
 /// Whether two fields have identical descriptors, a scalar type and no oneof. Such fields cannot differ, provided that
@@ -159,7 +160,7 @@ fn are_trivially_equal(reader: &FieldDescriptor, writer: &FieldDescriptor) -> bo
 }
 
 fn by_number(message: &MessageDescriptor) -> BTreeMap<u32, FieldDescriptor> {
-    message.fields().map(|field| (field.number(), field)).collect()
+    message.fields().map(|field| (field.number(), field)).collect_map()
 }
 
 /// The name of the field's oneof, ignoring the synthetic oneof of a proto3 `optional` field.

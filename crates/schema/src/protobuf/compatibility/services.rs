@@ -6,12 +6,13 @@ use prost_reflect::{FileDescriptor, MethodDescriptor, ServiceDescriptor};
 
 use super::comparison::{Comparison, Locator, Path, Sides};
 use super::rules::Kind;
+use crate::collect::CollectMap as _;
 use crate::compatibility::Direction;
 
 impl Comparison<'_> {
     pub(super) fn compare_services(&mut self, files: &Sides<FileDescriptor>) {
         let readers: BTreeMap<String, ServiceDescriptor> =
-            files.reader.services().map(|service| (service.name().to_owned(), service)).collect();
+            files.reader.services().map(|service| (service.name().to_owned(), service)).collect_map();
         for writer in files.writer.services() {
             let path = self.enter(Path::ROOT, writer.name());
             if let Some(reader) = readers.get(writer.name()).cloned() {
@@ -26,7 +27,7 @@ impl Comparison<'_> {
 
     fn compare_service(&mut self, path: Path, services: &Sides<ServiceDescriptor>) {
         let readers: BTreeMap<String, MethodDescriptor> =
-            services.reader.methods().map(|method| (method.name().to_owned(), method)).collect();
+            services.reader.methods().map(|method| (method.name().to_owned(), method)).collect_map();
         for writer in services.writer.methods() {
             let path = self.enter(path, writer.name());
             if let Some(reader) = readers.get(writer.name()).cloned() {

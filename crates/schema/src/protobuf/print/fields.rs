@@ -8,6 +8,7 @@ use prost_types::{DescriptorProto, FieldDescriptorProto};
 use super::layout::{block, sections};
 use super::options::{OptionLine, OptionValue};
 use super::{Printer, is_map_entry, literal, options, path, under};
+use crate::collect::CollectMap as _;
 
 /// The printed fields of a message, by section.
 #[derive(Default)]
@@ -29,7 +30,7 @@ impl<'a> Scope<'a> {
     fn new(at: &'a [i32], messages: &'a [DescriptorProto]) -> Self {
         // Only an unlinked file can have duplicate names. The first one wins.
         let positions =
-            messages.iter().enumerate().rev().map(|(position, message)| (message.name(), position)).collect();
+            messages.iter().enumerate().rev().map(|(position, message)| (message.name(), position)).collect_map();
         Self { at, messages, positions }
     }
 }

@@ -7,6 +7,7 @@ use prost_types::UninterpretedOption;
 
 use super::layout::indented;
 use super::{literal, text_format};
+use crate::collect::CollectMap as _;
 
 /// An option, with its name in `.proto` syntax.
 #[derive(Clone, Debug)]
@@ -115,12 +116,9 @@ fn find<'m>(mut message: &'m DynamicMessage, path: &[i32]) -> Option<&'m Dynamic
 fn each(kind: &Kind, value: &Value) -> Vec<OptionValue> {
     match value {
         Value::List(values) => values.iter().map(|value| single(kind, value)).collect(),
-        Value::Map(entries) => entries
-            .iter()
-            .collect::<std::collections::BTreeMap<_, _>>()
-            .into_iter()
-            .map(|(key, value)| map_entry(kind, key, value))
-            .collect(),
+        Value::Map(entries) => {
+            entries.iter().collect_map().into_iter().map(|(key, value)| map_entry(kind, key, value)).collect()
+        }
         value => vec![single(kind, value)],
     }
 }

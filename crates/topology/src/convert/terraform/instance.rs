@@ -4,6 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use schema::internal::CollectMap as _;
+
 use super::expression::Scope;
 use super::module::{Block, Module};
 use super::value::{Fault, Members, Outcome, Value};
@@ -306,5 +308,5 @@ fn arguments(block: &Block, scope: &Scope<'_>) -> Members {
     let nested = block.nested.iter().map(|(kind, blocks)| {
         (kind.clone(), Value::List(blocks.iter().map(|block| Value::map(arguments(block, scope))).collect()))
     });
-    own.chain(nested).collect()
+    own.chain(nested).collect_map()
 }

@@ -6,6 +6,7 @@ use hcl_edit::Span as _;
 use hcl_edit::expr::Expression;
 use hcl_edit::structure::{BlockLabel, Body};
 use schema::Span;
+use schema::internal::CollectMap as _;
 
 use crate::convert::draft::Draft;
 use crate::convert::{paths, start};
@@ -74,7 +75,7 @@ impl Block {
                 .or_default()
                 .push(Self::of(at(block.ident.span()), &block.body));
         }
-        Self { place, arguments: arguments.collect(), nested }
+        Self { place, arguments: arguments.collect_map(), nested }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Expression> {

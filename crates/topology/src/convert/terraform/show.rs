@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
 use serde_json::Value as Json;
 
 use super::resources;
@@ -81,7 +82,7 @@ fn unknown_attributes(plan: &Json) -> BTreeMap<&str, Json> {
         }
         Some((address, Json::Object(unknown)))
     });
-    unknown.collect()
+    unknown.collect_map()
 }
 
 /// An address without the keys of `count` and `for_each`.

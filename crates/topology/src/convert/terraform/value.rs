@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use schema::internal::CollectMap as _;
+
 use crate::convert::node::{Key, Kind, Node};
 use crate::convert::number::whole;
 use crate::source::Location;
@@ -53,7 +55,7 @@ impl Value {
     }
 
     pub(super) fn map(members: impl IntoIterator<Item = (String, Self)>) -> Self {
-        Self::Map(Rc::new(members.into_iter().collect()))
+        Self::Map(Rc::new(members.into_iter().collect_map()))
     }
 
     /// A number, which is an integer if it has no fraction.

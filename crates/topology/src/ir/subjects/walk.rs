@@ -4,6 +4,8 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schema::internal::CollectMap as _;
+
 use super::{SubjectReference, SubjectVersion, subject_context};
 use crate::internal::ir::{Reference, SchemaId, Side, Subject, Topic, Topology};
 use crate::name::SchemaName;
@@ -265,7 +267,7 @@ impl<'t> Index<'t> {
         let of = |file: FileId| by_file.range((file, SchemaId(0))..=(file, SchemaId(usize::MAX))).map(|(_, id)| *id);
         let has_subject = |id: &SchemaId| topology.declared_subject(*id).is_some();
         let Some(first) = of(reference.file).find(has_subject) else { return of(reference.file).next() };
-        let by_name = self.by_name.get_or_init(|| topology.schemas().map(|(id, it)| (&it.name, id)).collect());
+        let by_name = self.by_name.get_or_init(|| topology.schemas().map(|(id, it)| (&it.name, id)).collect_map());
         let listed = of(file).find_map(|id| topology[id].references.get(&reference.name));
         listed.and_then(|name| by_name.get(&name.value).copied()).filter(has_subject).or(Some(first))
     }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
+
 use super::{Checker, Effect, Target, written_topics};
 use crate::internal::access::{Need, Operation, Pattern, Resource, Right, needs};
 use crate::internal::ir::{
@@ -301,7 +303,7 @@ fn principals(checker: &mut Checker<'_>, access: &Access) {
         users.insert(format!("User:{}", user.name), target);
     }
     let mut holders: BTreeMap<String, Vec<Target>> =
-        users.iter().map(|(principal, user)| (principal.clone(), vec![user.clone()])).collect();
+        users.iter().map(|(principal, user)| (principal.clone(), vec![user.clone()])).collect_map();
     for (index, environment) in topology.environments.iter().enumerate() {
         let mut services: BTreeMap<String, Vec<Target>> = BTreeMap::new();
         for (id, service) in topology.services().filter(|(_, service)| topology.host(service).is_none()) {

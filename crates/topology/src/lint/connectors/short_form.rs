@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{
     Capture, Cluster, ConfigText, Connector, Mirror, Payload, Service, Side, Topic, Topology, converter_key,
@@ -69,7 +71,7 @@ consumers: { log: { topics: [db.public.orders] } }
 pub(super) fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let tables = topology.existing_connectors().flat_map(|it| &it.capture).flat_map(|capture| &capture.tables);
     let tables = tables.filter(|table| !topology.damage.covers(table.name.location));
-    let tables: BTreeMap<_, _> = tables.map(|table| (table.topic, &table.name)).collect();
+    let tables: BTreeMap<_, _> = tables.map(|table| (table.topic, &table.name)).collect_map();
     let written = topology.services.iter().flat_map(Service::writes);
     let written = written.chain(topology.existing_connectors().flat_map(Connector::writes));
     let writers = written.map(|it| (it.value, it.location, "has another writer", "write to another topic"));

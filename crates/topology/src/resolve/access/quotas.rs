@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::super::fields::{Field, Fields, Shortened};
 use super::super::unit;
 use crate::diagnostic::Diagnostic;
@@ -42,7 +44,7 @@ pub(super) fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned
         fields.require("consumer_byte_rate", "10MiB", findings);
     }
     let limits: Limits =
-        written.into_iter().filter_map(|(usage, field)| Some((usage, limit(usage, &field, findings)?))).collect();
+        written.into_iter().filter_map(|(usage, field)| Some((usage, limit(usage, &field, findings)?))).collect_map();
     (!limits.is_empty()).then(|| Spanned::new(Quota { clients: Clients(clients), limits }, key.location()))
 }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use indexmap::IndexMap;
+use schema::internal::CollectMap as _;
 
 use super::super::damage::children;
 use super::super::declared::Declared;
@@ -64,7 +65,7 @@ pub(in crate::resolve) fn resolve<'t>(
     }
     let mut added = Vec::new();
     for (index, sections) in sections.iter().enumerate() {
-        let inherited = existing(&common.users, Some(index)).map(|user| (user.name.value.as_str(), user)).collect();
+        let inherited = existing(&common.users, Some(index)).map(|user| (user.name.value.as_str(), user)).collect_map();
         let own = Reader { environments, topics, sources, inherited: Some(inherited) }.read(sections, findings);
         common.report_duplicates(index, findings);
         own.report_duplicates(index, findings);
@@ -186,9 +187,9 @@ impl Entries<'_> {
     /// for other environments, because they may share the cluster.
     fn overrides(&self, common: &Entries<'_>, environment: usize) -> BTreeMap<Location, AccessOverride> {
         let users: BTreeMap<_, _> =
-            existing(&common.users, None).map(|it| (&it.name.value, it.name.location)).collect();
+            existing(&common.users, None).map(|it| (&it.name.value, it.name.location)).collect_map();
         let quotas: BTreeMap<_, _> =
-            existing(&common.quotas, Some(environment)).map(|it| (&it.value.clients, it.location)).collect();
+            existing(&common.quotas, Some(environment)).map(|it| (&it.value.clients, it.location)).collect_map();
         let of_users = self.users.iter().filter_map(|entry| {
             let name = &entry.value.name.value;
             Some((*users.get(name)?, entry.to_override(format!("user `{name}`"), entry.field.key.location())))
@@ -198,7 +199,7 @@ impl Entries<'_> {
             let location = entry.field.value.alias().unwrap_or(entry.value.location);
             Some((*quotas.get(clients)?, entry.to_override(format!("the quota of {clients}"), location)))
         });
-        of_users.chain(of_quotas).collect()
+        of_users.chain(of_quotas).collect_map()
     }
 }
 

@@ -1,5 +1,7 @@
 //! Resolves the SCRAM users under `access`, and the sources of their passwords.
 
+use schema::internal::CollectMap as _;
+
 use super::super::fields::{Field, Fields, name};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
@@ -38,7 +40,7 @@ pub(super) fn user(entry: &Field<'_>, base: Option<&User>, sources: &Sources, fi
     Some(User {
         name: Spanned::new(name?, base.map_or(declared, |base| base.name.location)),
         password: password?,
-        credentials: mechanisms?.into_iter().map(|mechanism| (mechanism, iterations)).collect(),
+        credentials: mechanisms?.into_iter().map(|mechanism| (mechanism, iterations)).collect_map(),
         revision: revision.map(|revision| revision.value).or_else(|| base?.revision),
     })
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::internal::{Pins, parse_pinned};
 use schema::avro::{self, NamedKind, Type, TypeId};
+use schema::internal::CollectMap as _;
 use schema::{Format, Referenced};
 
 use super::document::diagnostic;
@@ -73,7 +74,7 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
 }
 
 fn pins(files: &[FileId], texts: &Texts) -> Pins {
-    let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect();
+    let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect_map();
     let mut pins = Pins::default();
     for (position, file) in files.iter().enumerate() {
         pins.versions.extend(texts.versions.get(file).map(|version| (position, *version)));
@@ -154,7 +155,7 @@ impl Avro {
     fn defined(&self, file: FileId, listed: &[Type]) -> BTreeMap<String, TypeId> {
         let own = self.schemas.definitions().filter(|(position, _)| self.files[*position] == file);
         let found = own.map(|(_, id)| id).chain(listed.iter().filter_map(named));
-        found.map(|id| (self.schemas.get(id).name.to_string(), id)).collect()
+        found.map(|id| (self.schemas.get(id).name.to_string(), id)).collect_map()
     }
 
     /// The files whose types a file uses, directly or transitively, in dependency order; `None` if there is a cycle.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schema::avro::{Notation, Type, TypeId};
+use schema::internal::CollectMap as _;
 use schema::{Document, Format, Referenced, Source, Strictness, protobuf};
 
 use super::super::fields::Shortened;
@@ -64,7 +65,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         doc: draft.doc,
         owner: draft.owner,
         subject: draft.subject,
-        references: references.collect(),
+        references: references.collect_map(),
     })
 }
 

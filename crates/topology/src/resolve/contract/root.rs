@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::{Schemas, Type, TypeId};
+use schema::internal::CollectMap as _;
 
 use super::draft::Draft;
 use crate::internal::rust::{ident, is_in_prelude};
@@ -29,7 +30,7 @@ pub(super) fn is_unnamed(draft: &Draft<'_>, root: &Type, schemas: &Schemas) -> b
 
 /// Adds a wrapper for each file whose unnamed root an entry stands for. It has the name of the first such entry.
 pub(super) fn wrap(drafts: &[Draft<'_>], files: &[FileId], schemas: &mut Schemas) -> BTreeMap<FileId, TypeId> {
-    let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect();
+    let positions: BTreeMap<FileId, usize> = files.iter().copied().zip(0..).collect_map();
     let mut wrappers = BTreeMap::new();
     let mut taken: Option<BTreeSet<String>> = None;
     for draft in drafts {

@@ -2,6 +2,8 @@
 //!
 //! They are stored with the schema, and the registry returns them unchanged. This crate does not execute them.
 
+use schema::internal::CollectMap as _;
+
 use super::super::fields::{Field, Fields, Shortened};
 use super::settings::{entries, words};
 use crate::diagnostic::Diagnostic;
@@ -87,5 +89,5 @@ fn parameters(fields: &Fields<'_>, findings: &mut Findings) -> std::collections:
         let value = entry.verbatim("a string", findings)?;
         Some((entry.key.text().to_owned(), value.value.to_owned()))
     });
-    pairs.collect()
+    pairs.collect_map()
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 use topology::internal::ir::{ConfigText, Connector, Topology};
 
@@ -72,7 +73,7 @@ impl CaptureTopics {
         let capture = connector.capture.as_ref()?;
         let tables = capture.tables.iter().map(|it| (it.name.to_string(), topology[it.topic].name.to_string()));
         Some(Self {
-            tables: tables.collect(),
+            tables: tables.collect_map(),
             signals: topology[capture.signals].name.to_string(),
             notifications: topology[capture.notifications].name.to_string(),
             history: capture.history.map(|id| topology[id].name.to_string()),

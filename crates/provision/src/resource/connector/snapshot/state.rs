@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use database::internal::{Catalog, SlotState};
+use schema::internal::CollectMap as _;
 use serde::{Deserialize, Serialize};
 use topology::internal::ir::Topology;
 
@@ -47,7 +48,7 @@ pub async fn stale_tables(
     let all = DesiredConnector::all(topology);
     let sources = all.iter().filter(|(name, it)| it.capture.is_some() && names.contains(&name.as_str())).collect();
     let states = Box::pin(read(connection, sources)).await?;
-    Ok(states.into_iter().map(|(name, state)| (name, state.stale)).collect())
+    Ok(states.into_iter().map(|(name, state)| (name, state.stale)).collect_map())
 }
 
 /// Stores the files of tables that have become known without a snapshot, so that a later truncation is detected.
@@ -116,13 +117,13 @@ pub(crate) async fn read(
             (Some(capture), Some(record)) => SourceFacts { capture, record, catalog, topics: &topics }.state(),
             (capture, record) => {
                 let tables = capture.iter().flat_map(|it| it.tables.keys());
-                let stale = tables.map(|table| (table.clone(), "it has no recorded snapshot".to_owned())).collect();
+                let stale = tables.map(|table| (table.clone(), "it has no recorded snapshot".to_owned())).collect_map();
                 SourceState { has_existed: record.is_some(), stale, ..SourceState::default() }
             }
         };
         (name.clone(), state)
     };
-    let states = sources.into_iter().map(state).collect();
+    let states = sources.into_iter().map(state).collect_map();
     catalog::ObservedCatalogs::replace(connection, catalogs);
     Ok(states)
 }
@@ -140,14 +141,14 @@ impl SourceFacts<'_> {
         let stale = |(table, topic): (&String, &String)| {
             Some((table.clone(), lost.or_else(|| self.why_stale(table, topic))?.to_owned()))
         };
-        let stale: StaleTables = self.capture.tables.iter().filter_map(stale).collect();
+        let stale: StaleTables = self.capture.tables.iter().filter_map(stale).collect_map();
         let incomplete =
             self.record.completed.iter().filter(|(table, it)| it.lacks_storage() && !stale.contains_key(*table));
         let fingerprints = incomplete.filter_map(|(table, _)| Some((table.clone(), self.catalog?.fingerprint(table)?)));
         SourceState {
             has_existed: true,
             has_slot: self.has_slot(),
-            new_fingerprints: fingerprints.filter(|(_, it)| Catalog::has_storage(it)).collect(),
+            new_fingerprints: fingerprints.filter(|(_, it)| Catalog::has_storage(it)).collect_map(),
             stale,
             lost_position: lost.map(str::to_owned),
             is_left_suspended: self.record.suspension.is_some(),

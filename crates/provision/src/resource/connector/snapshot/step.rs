@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::internal::CollectMap as _;
 use topology::internal::ir::{ConfigText, ConnectorKind, DatabaseKind};
 
 use super::model::{CaptureTopics, SnapshotFailure, SnapshotTables, SourceConfig, StaleTables};
@@ -77,7 +78,7 @@ pub(crate) fn plan(name: &str, declared: &BTreeMap<String, DesiredConnector>, ob
         let why = lost.map(str::to_owned).or_else(broken).or_else(|| state.stale.get(table).cloned());
         Some((table.clone(), why.or_else(|| why_needed((name, table), declared, connect))?))
     };
-    let tables: StaleTables = topics.tables.keys().filter_map(reason).collect();
+    let tables: StaleTables = topics.tables.keys().filter_map(reason).collect_map();
     let may_delete = tables.keys().filter(|table| observed.topics.contains_key(&topics.tables[*table]));
     let change = SnapshotTables {
         connector: name.to_owned(),
@@ -270,8 +271,12 @@ impl SnapshotTables {
         target: (&'a Cluster, &'a Connection),
         progress: &'a (dyn Fn(&str) + Sync),
     ) -> Result<Snapshot<'a>, SnapshotFailure> {
-        let config: SourceConfig =
-            self.definition.config.iter().filter_map(|(key, it)| Some((key.clone(), it.written.clone()?))).collect();
+        let config: SourceConfig = self
+            .definition
+            .config
+            .iter()
+            .filter_map(|(key, it)| Some((key.clone(), it.written.clone()?)))
+            .collect_map();
         Snapshot::new(target, (&self.connector, &self.topics, config), self.tables.keys().cloned().collect(), progress)
     }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schema::internal::CollectMap as _;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
@@ -183,6 +184,6 @@ impl Snapshot<'_> {
 
     fn logs(&self, request: &SnapshotRequest) -> BTreeMap<String, TableLog> {
         let logs = request.tables.iter();
-        logs.map(|(table, it)| (table.clone(), TableLog::new(&self.topics.tables[table], &it.starts))).collect()
+        logs.map(|(table, it)| (table.clone(), TableLog::new(&self.topics.tables[table], &it.starts))).collect_map()
     }
 }

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use schema::internal::CollectMap as _;
+
 use super::{SubjectQuery, registered};
 use crate::client::registry::Client;
 use crate::client::registry::wire::Refusal;
@@ -25,7 +27,7 @@ pub(super) fn copies(desired: &Desired) -> Copies<'_> {
     let external = desired.external.subjects.iter().map(|(name, subject)| {
         (name, (&subject.schema, if subject.is_read { NeededVersions::All } else { NeededVersions::Declared }))
     });
-    earlier.map(|(name, wanted)| (name, (wanted, NeededVersions::Declared))).chain(external).collect()
+    earlier.map(|(name, wanted)| (name, (wanted, NeededVersions::Declared))).chain(external).collect_map()
 }
 
 impl Client {

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use krafka::admin::{ListOffsetsOptions, OffsetSpec, TopicPartition};
+use schema::internal::CollectMap as _;
 
 use super::{ObservedRename, Stretch};
 use crate::client::cluster::Cluster;
@@ -43,7 +44,7 @@ impl Cluster {
             // Only the old topic has offset gaps, so the number of missing copies is at most the new log start offset.
             u64::try_from((stretch.next() - stretch.begin - retained).min(new_begin)).ok()
         });
-        let mut described: BTreeMap<_, _> = self.overview().topics.remove_entry(old).into_iter().collect();
+        let mut described: BTreeMap<_, _> = self.overview().topics.remove_entry(old).into_iter().collect_map();
         self.describe(&described.keys().cloned().collect::<Vec<_>>(), &mut described).await?;
         Ok(ObservedRename {
             from: old.to_owned(),

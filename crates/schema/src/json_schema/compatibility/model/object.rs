@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Part, keyword_place, member_place};
+use crate::collect::CollectMap as _;
 use crate::json::{Json, JsonKind, Member};
 use crate::json_schema::{Draft, Node};
 use crate::span::Place;
@@ -105,7 +106,7 @@ impl<'a> Object<'a> {
             additional: Rest::load(node, "additionalProperties"),
             unevaluated: if has_unevaluated { Rest::load(node, "unevaluatedProperties") } else { Rest::Allowed },
             has_additional_keyword,
-            required: texts(node.get("required")).map(|(name, json)| (name, node.place_of(json))).collect(),
+            required: texts(node.get("required")).map(|(name, json)| (name, node.place_of(json))).collect_map(),
             array_dependencies: BTreeMap::new(),
             schema_dependencies: BTreeMap::new(),
             property_names: Part::under(node, "propertyNames").filter(|_| node.draft() >= Draft::Draft6),

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::collect::CollectMap as _;
+
 /// A bipartite graph with its current matching.
 #[derive(Debug)]
 pub(super) struct Matching {
@@ -41,7 +43,7 @@ impl Matching {
     }
 
     pub(super) fn into_pairs(self) -> BTreeMap<usize, usize> {
-        self.left.into_iter().enumerate().filter_map(|(left, right)| Some((left, right?))).collect()
+        self.left.into_iter().enumerate().filter_map(|(left, right)| Some((left, right?))).collect_map()
     }
 
     /// Searches for an augmenting path from `start` to a free vertex on the right, and flips the matches along it.
