@@ -11,6 +11,7 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter};
 use std::path::{Path, PathBuf};
 
+use host::internal::user_cache;
 use launch::command::Helper;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -124,9 +125,4 @@ impl ThirdPartyCrates {
 fn hash(path: &Path) -> Option<&str> {
     let (_, hash) = path.file_stem()?.to_str()?.rsplit_once('-')?;
     (hash.len() == 16 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(hash)
-}
-
-fn user_cache() -> Option<PathBuf> {
-    let configured = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    configured.or_else(|| Some(std::env::home_dir()?.join(".cache")))
 }

@@ -56,8 +56,7 @@ impl Lookup {
     /// Reads the variables `KAFKA_HOME`, `XDG_CACHE_HOME` (default: `~/.cache`), `JAVA_HOME` and `PATH`.
     pub fn from_environment() -> Self {
         let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-        let cache = variable("XDG_CACHE_HOME").filter(|folder| folder.is_absolute());
-        let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache"))).unwrap_or_else(std::env::temp_dir);
+        let cache = host::internal::user_cache().unwrap_or_else(std::env::temp_dir);
         Self {
             kafka_home: variable("KAFKA_HOME"),
             cache: cache.join("topology/kafka"),
