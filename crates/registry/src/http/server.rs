@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto::Builder;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -46,7 +46,7 @@ pub(crate) struct Server {
 struct Acceptor {
     middleware: Arc<Middleware>,
     tls: Option<Arc<Tls>>,
-    builder: Builder<TokioExecutor>,
+    builder: Builder,
     permits: Arc<Semaphore>,
     idle: Arc<IdleConnections>,
 }
@@ -143,10 +143,9 @@ impl Acceptor {
     }
 }
 
-fn builder(settings: &HttpSettings) -> Builder<TokioExecutor> {
-    let mut builder = Builder::new(TokioExecutor::new()).http1_only();
+fn builder(settings: &HttpSettings) -> Builder {
+    let mut builder = Builder::new();
     builder
-        .http1()
         .timer(TokioTimer::new())
         // This timeout also closes idle keep-alive connections.
         .header_read_timeout(settings.idle_timeout)
