@@ -88,6 +88,16 @@ fn words(text: &str) -> String {
 }
 
 #[test]
+fn a_stateful_flow_is_linted_generated_applied_and_migrated() {
+    let folder = topology_tests::project::core_fixture("migrations");
+    declare(&folder, MANIFEST);
+    binary::run(&folder, &["lint"]).expect_code(0);
+    binary::run(&folder, &["generate"]).expect_code(0);
+    let _system = running::start_and_add_a_field(folder.clone());
+    binary::run(&folder, &["plan", "--detailed-exitcode"]).expect_code(0);
+}
+
+#[test]
 fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     let data = folder(&[]);
     let cluster = Cluster::in_memory(data.path());

@@ -58,6 +58,9 @@ mod recreated;
 mod refusals;
 #[cfg(feature = "tls")]
 mod refusing_server;
+mod released_futures;
+mod released_libraries;
+mod released_paths;
 mod remedies;
 mod replays;
 #[cfg(feature = "tls")]
@@ -401,6 +404,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster()),
         an_oversized_dead_letter_loses_only_its_value,
     }
+    released_paths as "released_paths::" { the_earlier_timer_methods_still_set_and_cancel_the_timer }
     remedies as "remedies::" {
         a_longer_window_needs_no_confirmation_if_no_result_has_its_records,
         new_rows_after_a_compaction_need_no_confirmation,

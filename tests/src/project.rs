@@ -9,6 +9,8 @@ use crate::file_lock;
 /// The package that [`share_dependencies`] adds to a workspace. A cargo command that selects packages must select it too.
 pub const FEATURES_PACKAGE: &str = "topology-test-features";
 
+const FEATURES_DIRECTORY: &str = "services/test-features";
+
 /// The options with which a JVM that runs for seconds uses the least CPU time.
 pub const JVM_OPTIONS: &str = "-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1";
 
@@ -40,6 +42,16 @@ pub fn fixture(fixture: &str, name: &str) -> PathBuf {
     fresh(&repository().join("tests/fixtures").join(fixture), name)
 }
 
+/// Like [`fixture`], for a test of the default tier. In the build without TLS, the project has only its own features,
+/// and so reuses the runtime that `cargo demo` has compiled.
+pub fn core_fixture(name: &str) -> PathBuf {
+    let folder = fixture(name, name);
+    if !cfg!(feature = "tls") {
+        fs::remove_dir_all(folder.join(FEATURES_DIRECTORY)).expect("the directory is writable");
+    }
+    folder
+}
+
 /// Makes the workspace in `folder` reuse the third-party crates that were compiled for the tests.
 ///
 /// It gets the repository's lock file, and a copy of `tests/features` as the member `services/test-features`.
@@ -52,7 +64,7 @@ pub fn share_dependencies(folder: &Path, runtime: RuntimeFeatures) {
     };
     let manifest = manifest.lines().filter(is_kept).collect::<Vec<_>>().join("\n");
     let manifest = manifest.replace("\"../..", &format!("\"{}", repository().display()));
-    let member = folder.join("services/test-features");
+    let member = folder.join(FEATURES_DIRECTORY);
     fs::create_dir_all(&member).expect("the directory is writable");
     fs::write(member.join("Cargo.toml"), manifest).expect("the directory is writable");
     fs::copy(repository().join("Cargo.lock"), folder.join("Cargo.lock")).expect("the directory is writable");

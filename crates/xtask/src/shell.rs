@@ -1,5 +1,6 @@
 //! Runs other programs, and prints the name and duration of each step.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 /// The variables that [`set_default`] has set. `std::env::set_var` is unsafe.
-static DEFAULTS: Mutex<Vec<(&str, &str)>> = Mutex::new(Vec::new());
+static DEFAULTS: Mutex<BTreeMap<&str, &str>> = Mutex::new(BTreeMap::new());
 
 pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("xtask is in `crates/`").to_owned()
@@ -38,14 +39,14 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
             command.env_remove(name);
         }
     }
-    command.current_dir(root()).envs(DEFAULTS.lock().expect("no holder panics").iter().copied());
+    command.current_dir(root()).envs(DEFAULTS.lock().expect("no holder panics").iter());
     command
 }
 
-/// Sets a variable for every later [`command`], unless the user has set it.
+/// Sets a variable for every later [`command`], unless the user or an earlier call has set it.
 pub(crate) fn set_default(name: &'static str, value: &'static str) {
     if std::env::var_os(name).is_none() {
-        DEFAULTS.lock().expect("no holder panics").push((name, value));
+        DEFAULTS.lock().expect("no holder panics").entry(name).or_insert(value);
     }
 }
 

@@ -4,7 +4,7 @@
 //! concurrently, and allows leaked processes to be killed.
 //!
 //! * [`suite`] builds and lists the test binaries, and [`tiers`] assigns their tests to tiers. [`compiler`]
-//!   decides how they are compiled.
+//!   decides how they are compiled, and [`mod@core`] builds only those of the default tier.
 //! * [`programs`] checks a tier's prerequisites, [`install`] fetches packages, and [`kafka`] runs shared clusters.
 //! * [`plan`] creates the jobs of the tests of a [`part`]. [`lints`] and [`rust_api`] create those of checks, from
 //!   [`units`].
@@ -13,6 +13,7 @@
 
 mod compiler;
 mod suite;
+pub(crate) mod core;
 pub(crate) mod tiers;
 pub(crate) mod programs;
 pub(crate) mod install;
@@ -52,17 +53,18 @@ pub(crate) fn run(names: &[&str], part: Part) -> Result<(), String> {
         shell::step("fmt", shell::cargo().args(["fmt", "--all", "--check"]))?;
         guard::check_sources()?;
     }
-    let suites = Suite::build_all()?;
-    rules.check_patterns(&suites)?;
+    let is_core = tiers.last() == Some(&Tier::Default) && core::shares_demo_build();
+    let suites = if is_core { core::build()? } else { build_all(&rules)? };
     let tests = rules.assign(&suites)?;
     let mut jobs = Vec::new();
     for tier in tiers {
         match tier {
             _ if !part.has_checks() => {}
-            Tier::Default => jobs.extend(example_checks().chain([doc_tests()?])),
+            Tier::Default => jobs.extend(example_checks()),
+            Tier::Extended => jobs.push(doc_tests()?),
             Tier::Lint => jobs.extend(lints::jobs()?),
             Tier::Soak => jobs.push(macos_check()),
-            Tier::Extended | Tier::Interop => {}
+            Tier::Interop => {}
         }
         jobs.extend(plan::jobs(&tests, tier, part)?);
     }
@@ -71,10 +73,16 @@ pub(crate) fn run(names: &[&str], part: Part) -> Result<(), String> {
 
 /// Builds the tests, and checks that each belongs to exactly one tier.
 pub(crate) fn check_tiers() -> Result<(), String> {
-    programs::require(Tier::Default)?;
-    let (rules, suites) = (Rules::read()?, Suite::build_all()?);
+    let rules = Rules::read()?;
+    rules.assign(&build_all(&rules)?).map(drop)
+}
+
+/// Builds every suite, and checks that each rule matches one of their tests.
+fn build_all(rules: &Rules) -> Result<Vec<Suite>, String> {
+    programs::require(Tier::Extended)?;
+    let suites = Suite::build_all()?;
     rules.check_patterns(&suites)?;
-    rules.assign(&suites).map(drop)
+    Ok(suites)
 }
 
 /// Parses a tier name from the command line.
@@ -140,7 +148,7 @@ fn doc_tests() -> Result<Job, String> {
             command.args(["--package", &package.name]);
         }
     }
-    let mut job = Job::new("doc tests", Tier::Default, command, Expected::Success);
+    let mut job = Job::new("doc tests", Tier::Extended, command, Expected::Success);
     job.locks.insert(pool::CPU.to_owned());
     Ok(job)
 }

@@ -5,7 +5,6 @@
 //! * [`types`]: the schemas against the records of Debezium.
 //! * [`certificates`]: TLS, against the clients of the databases.
 
-#[cfg(feature = "tls")]
 mod certificates;
 mod refresh;
 mod remedies;

@@ -23,7 +23,7 @@ const KEYS: [&str; 5] = ["tea", "cups", "pots", "milk", "sugar"];
 const TAIL: &[&str] = &["topic", "tail", "totals", "--from", "earliest", "--until-end", "--format", "json"];
 const PRICE: i64 = 2000;
 
-struct Stall {
+pub(super) struct Stall {
     folder: PathBuf,
     up: Up,
     producer: BaseProducer,
@@ -92,10 +92,8 @@ impl Stall {
     }
 }
 
-#[test]
-fn edits_and_rollbacks_under_traffic_keep_the_totals() {
-    let folder = project::fixture("migrations", "migrations");
-    declare(&folder, MANIFEST);
+/// Starts the project, and adds a field to its aggregation.
+pub(super) fn start_and_add_a_field(folder: PathBuf) -> Stall {
     let mut stall = Stall::start(folder, 0);
     stall.row_with_exact("cents");
     // With a complete source, `up` would backfill.
@@ -107,6 +105,14 @@ fn edits_and_rollbacks_under_traffic_keep_the_totals() {
     assert_eq!(row["orders"], stall.rounds);
     assert!(row["large"].as_i64().is_some_and(|large| (1..stall.rounds).contains(&large)), "{row}");
     assert!(!stall.run(&["up"]).expect_code(0).stderr.contains("Stage `"));
+    stall
+}
+
+#[test]
+fn edits_and_rollbacks_under_traffic_keep_the_totals() {
+    let folder = project::fixture("migrations", "migrations");
+    declare(&folder, MANIFEST);
+    let mut stall = start_and_add_a_field(folder);
 
     stall.edit("Removing a field");
     assert_contains(&stall.run(&["migrate", "--dry-run"]).expect_code(0).stdout, &["orders: drop", "large: drop"]);

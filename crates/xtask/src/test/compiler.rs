@@ -18,9 +18,7 @@ pub(super) fn enable_incremental() -> Result<(), String> {
 
 /// Sets the variables for every program that this run starts.
 pub(super) fn configure() {
-    if !marker().exists() {
-        shell::set_default("CARGO_INCREMENTAL", "0");
-    }
+    shell::set_default("CARGO_INCREMENTAL", if marker().exists() { "1" } else { "0" });
     let policy = shell::read(Path::new("/sys/kernel/mm/transparent_hugepage/enabled"));
     if cfg!(target_arch = "x86_64") && policy.is_ok_and(|policy| policy.contains("[madvise]")) {
         shell::set_default("MALLOC_CONF", HUGE_PAGES);

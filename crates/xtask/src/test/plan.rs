@@ -149,7 +149,7 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     let name = format!("{}{}", suite.name, variant.suffix());
     let mut job = Job::new(format!("{name} {group}"), tier, command, Expected::Tests { suite: name, names });
     job.locks.extend(locks.into_iter().map(str::to_owned));
-    job.locks.extend(suite.has_unit_tests().then(|| pool::CPU.to_owned()));
+    job.locks.extend(suite.has_unit_tests.then(|| pool::CPU.to_owned()));
     job
 }
 

@@ -18,11 +18,11 @@ const PROGRAMS: [(Tier, &str, &str); 20] = [
     (Tier::Default, "make --version", "make"),
     (Tier::Default, "git --version", "git"),
     (
-        Tier::Default,
+        Tier::Extended,
         "[ -n \"$OPENSSL_DIR\" ] || pkg-config openssl || echo '#include <openssl/ssl.h>' | cc -E -",
         "libssl-dev",
     ),
-    (Tier::Default, "[ -n \"$OPENSSL_DIR\" ] || command -v pkg-config", "pkg-config"),
+    (Tier::Extended, "[ -n \"$OPENSSL_DIR\" ] || command -v pkg-config", "pkg-config"),
     (Tier::Interop, "javac -version", "openjdk-17-jdk-headless"),
     (Tier::Interop, "command -v mvn", "maven"),
     (Tier::Interop, "python3 -c 'import ensurepip'", "python3-venv"),

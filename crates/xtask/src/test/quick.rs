@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::part::Part;
 use super::report::Report;
-use super::suite::Suite;
+use super::suite::{Suite, integration_name};
 use super::tiers::{Rules, Test, Tier};
 use super::{compiler, plan, programs};
 use crate::workspace::{self, Package};
@@ -38,7 +38,7 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
     let is_quick = |test: &Test<'_>| {
         let prefixes = snapshots.iter().find(|(_, suite, _)| *suite == test.suite.name).map(|(.., prefixes)| prefixes);
         let is_selected = prefixes.is_none_or(|prefixes| prefixes.iter().any(|prefix| test.name.starts_with(prefix)));
-        is_selected && test.tier == Tier::Default && test.values("lock").all(|lock| lock != plan::CARGO)
+        is_selected && test.tier <= Tier::Extended && test.values("lock").all(|lock| lock != plan::CARGO)
     };
     run_suites(&names, only.map(|_| BUDGET), &[], is_quick)
 }
@@ -58,7 +58,7 @@ fn run_suites(
 ) -> Result<(), String> {
     let (rules, packages) = (Rules::read()?, workspace::packages()?);
     let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
-    programs::require(Tier::Default)?;
+    programs::require(Tier::Extended)?;
     compiler::enable_incremental()?;
     let report = Report::start(budget)?;
     let mut suites = Vec::new();
@@ -86,15 +86,16 @@ fn build_command<'a>(packages: &'a [Package], suite: &'a str) -> Result<Vec<&'a 
         if let Some(target) = package.unit_tests().filter(|_| package.short_name() == suite) {
             return Ok([&["test", "--no-run", "--package", &package.name], &target[..]].concat());
         }
-        let target = suite.strip_prefix(package.short_name()).and_then(|rest| rest.strip_prefix('/'));
-        if let Some(target) = target.filter(|target| package.integration_tests().any(|other| other == *target)) {
-            let programs = ["--package", "topology-cli", "--bin", "topology", "--bin", "shared-kafka"];
-            let programs = if package.short_name() == "tests" { &programs[..] } else { &[] };
+        let is_suite = |target: &&str| integration_name(package.short_name(), target) == suite;
+        if let Some(target) = package.integration_tests().find(is_suite) {
+            let programs =
+                ["--package=topology-cli", "--bin=topology", "--package=topology-tests", "--bin=shared-kafka"];
+            let programs = if suite.starts_with("tests/") { &programs[..] } else { &[] };
             return Ok([&["build", "--package", &package.name, "--test", target], programs].concat());
         }
     }
     let suites = packages.iter().flat_map(|package| {
-        let integration = package.integration_tests().map(|target| format!("{}/{target}", package.short_name()));
+        let integration = package.integration_tests().map(|target| integration_name(package.short_name(), target));
         package.unit_tests().map(|_| package.short_name().to_owned()).into_iter().chain(integration)
     });
     Err(format!("there is no suite `{suite}`; there are {}", suites.collect::<Vec<_>>().join(", ")))

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use super::install;
 use super::suite::Suite;
+use super::{core, install};
 use crate::shell;
 
 const FILE: &str = "tests/tiers.txt";
@@ -129,16 +129,13 @@ impl Rules {
             for name in &suite.tests {
                 let rules = self.0.iter().filter(|rule| rule.applies_to(suite, name));
                 let options: BTreeSet<&str> = rules.flat_map(|rule| &rule.options).map(String::as_str).collect();
-                let mut tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
-                // A whole suite can be in `extended`, with exceptions.
-                if tiers.len() > 1 {
-                    tiers.remove(&Tier::Extended);
-                }
+                let tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
                 if tiers.len() > 1 {
                     let tiers: Vec<String> = tiers.iter().map(Tier::to_string).collect();
                     violations.push(format!("{FILE} puts `{} {name}` in {}", suite.name, tiers.join(" and ")));
                 }
-                tests.push(Test { suite, name, tier: tiers.first().copied().unwrap_or_default(), options });
+                let lowest = if core::contains(suite) { Tier::Default } else { Tier::Extended };
+                tests.push(Test { suite, name, tier: tiers.into_iter().fold(lowest, Tier::max), options });
             }
         }
         if violations.is_empty() { Ok(tests) } else { Err(violations.join("\n")) }
@@ -194,10 +191,11 @@ mod tests {
     }
 
     #[test]
-    fn every_other_tier_takes_precedence_over_extended() {
-        let rules = Rules::parse("tests/cli * extended\ntests/cli lint::a default\ntests/cli plan::* soak").unwrap();
-        let tiers: Vec<Tier> = rules.assign(&suites()).unwrap().iter().map(|test| test.tier).collect();
-        assert_eq!(tiers, [Tier::Default, Tier::Extended, Tier::Soak]);
+    fn the_default_tier_has_only_the_suites_that_it_builds() {
+        let rules = Rules::parse("runtime b default\nruntime c soak").unwrap();
+        let suites = [Suite::of("runtime", &["a", "b", "c"])];
+        let tiers: Vec<Tier> = rules.assign(&suites).unwrap().iter().map(|test| test.tier).collect();
+        assert_eq!(tiers, [Tier::Extended, Tier::Extended, Tier::Soak]);
     }
 
     #[test]

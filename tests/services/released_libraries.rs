@@ -29,7 +29,7 @@ macro_rules! methods {
     };
 }
 
-include!("../../fixtures/released/0.2.0-beta/libraries.rs");
+include!("../fixtures/released/0.2.0-beta/libraries.rs");
 
 /// Destructures a struct without `..`, which a new field would break.
 macro_rules! complete {

@@ -159,8 +159,7 @@ mod topic {
     use runtime::topic::Topic;
 }
 
-#[test]
-fn the_earlier_timer_methods_still_set_and_cancel_the_timer() {
+pub(crate) fn the_earlier_timer_methods_still_set_and_cancel_the_timer() {
     let mut context = Stage::<String>::new(0);
     context.wake_at(5);
     assert_eq!((context.wakes_at(), context.timer()), (Some(5.into()), Some(5.into())));
