@@ -88,6 +88,12 @@ fn words(text: &str) -> String {
 }
 
 #[test]
+fn explain_has_the_conditions_to_which_the_manual_refers() {
+    let page = binary::run(folder(&[]).path(), &["explain", "flow::state-changed"]).expect_code(0).stdout;
+    assert_contains(&page, &["Which edits are refused", "How expressions are compared", "Paths and removals"]);
+}
+
+#[test]
 fn a_stateful_flow_is_linted_generated_applied_and_migrated() {
     let folder = topology_tests::project::core_fixture("migrations");
     declare(&folder, MANIFEST);

@@ -9,6 +9,9 @@ use crate::failure::Failure;
 use crate::render::{compatibility, severity_word};
 use crate::terminal::Terminal;
 
+/// The rare conditions of a code. They are too long for its [`Rule`], which editors and SARIF reports also show.
+const DETAILS: [(&str, &str); 1] = [("flow::state-changed", include_str!("explain/state_changed.txt"))];
+
 pub(crate) fn run(args: &ExplainArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let Some(code) = &args.code else {
         let list: String = rules().map(|rule| format!("{:<40} {}\n", rule.code, rule.summary)).collect();
@@ -38,5 +41,6 @@ fn page(rule: &Rule) -> String {
         let indented: String = text.trim_end().lines().map(|line| format!("    {line}\n")).collect();
         page += &format!("{title}\n{indented}\n");
     }
+    page.extend(DETAILS.iter().filter(|(code, _)| *code == rule.code).map(|(_, details)| *details));
     page
 }
