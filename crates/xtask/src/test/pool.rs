@@ -1,8 +1,8 @@
 //! Runs jobs concurrently.
 //!
-//! Tests with servers spend most of their time waiting, so there are several slots for each core. While the cores
-//! still have time to spare, further jobs start one at a time. Locks separate jobs that would interfere with each other.
-//! Each lock is exclusive, except [`CPU`] and [`IDLE`].
+//! Tests with servers spend most of their time waiting, so there are several slots for each core, and always one
+//! for a job without an exclusive lock. While the cores still have time to spare, further jobs start one at a time.
+//! Locks separate jobs that would interfere with each other. Each lock is exclusive, except [`CPU`] and [`IDLE`].
 
 use std::sync::mpsc;
 use std::thread;
@@ -60,14 +60,20 @@ fn next(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> Opt
         _ => 2,
     };
     let has_slot = running.iter().map(|(_, locks)| slots(locks)).sum::<usize>() < cores * SLOTS_PER_CORE;
-    waiting.iter().position(|job| (has_slot || job.locks.contains(IDLE)) && is_ready(job, waiting, running, cores))
+    // Heavy jobs would otherwise fill all slots first, and leave the tests that mostly wait to the end.
+    let has_light_slot = running.iter().filter(|(_, locks)| slots(locks) == 1).count() < cores;
+    let fits = |job: &Job| has_slot || job.locks.contains(IDLE) || has_light_slot && is_light(job);
+    waiting.iter().position(|job| fits(job) && is_ready(job, waiting, running, cores))
 }
 
 /// The position of the first job that can start without a slot. Those with an exclusive lock are too heavy for that.
 fn additional(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) -> Option<usize> {
-    let is_light = |job: &Job| job.locks.iter().all(|lock| lock == CPU);
     let position = waiting.iter().position(|job| is_light(job) && is_ready(job, waiting, running, cores));
     position.filter(|_| running.len() < cores * MAX_JOBS_PER_CORE)
+}
+
+fn is_light(job: &Job) -> bool {
+    job.locks.iter().all(|lock| lock == CPU)
 }
 
 /// Whether a job's locks are free, and its predecessors have ended.
@@ -106,7 +112,8 @@ mod tests {
         assert_eq!(next(&waiting, &running(&["jvm", CPU]), 2), Some(2));
         assert_eq!(next(&waiting, &running(&["jvm", CPU, CPU]), 2), Some(3));
         assert_eq!(next(&waiting[1..], &running(&["a"]), 2), Some(1));
-        assert_eq!(next(&waiting, &running(&["other"; 3]), 2), None);
+        assert_eq!(next(&waiting, &running(&["other"; 3]), 2), Some(2));
+        assert_eq!(next(&waiting, &running(&["other", "other", "other", CPU, CPU]), 2), None);
         assert_eq!(next(&[job("a", &[IDLE], &[])], &running(&["other"; 3]), 2), Some(0));
         assert_eq!(additional(&waiting, &running(&["other"; 3]), 2), Some(2));
         assert_eq!(additional(&waiting, &running(&[CPU, CPU]), 2), Some(3));
