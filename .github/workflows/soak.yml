@@ -1,4 +1,5 @@
 # Runs the tier `soak` every week, and for each release. A part that has failed can be run again alone.
+# Two more jobs check what CI does not build: the core tests without OpenSSL, and the wheel of the release profile.
 name: soak
 on:
   schedule: [{ cron: "17 2 * * 6" }]
@@ -35,3 +36,25 @@ jobs:
           apt-get update
           cargo xtask test packages soak | xargs apt-get install --yes --no-install-recommends
       - run: cargo xtask test soak --part ${{ matrix.part }}/${{ strategy.job-total }}
+
+  core:
+    runs-on: ubuntu-24.04
+    # This image has no OpenSSL headers.
+    container: { image: "rust:slim-bookworm", options: --init }
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends git make
+      - uses: actions/checkout@v4
+      - name: install the toolchain
+        run: |
+          rustup toolchain install
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: cargo xtask test
+
+  wheel:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - uses: astral-sh/setup-uv@v6
+      - run: rustup toolchain install
+      - run: cargo xtask package
+      - run: bash .github/smoke-wheel.sh target/package/*.whl
