@@ -1,6 +1,6 @@
 //! Measures the time from `topology new` until the last service logs its first event, and counts the lines before it.
 //!
-//! Dependencies are downloaded first. The first Rust project finds no librdkafka in the user's cache; the second does.
+//! Dependencies are downloaded first. The first Rust project fills the user's cache, and the second uses it.
 
 use std::io::{self, BufRead as _, BufReader};
 use std::path::Path;
