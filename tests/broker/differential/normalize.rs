@@ -33,7 +33,7 @@ impl Names {
     pub(crate) fn apply(&mut self, text: &str) -> String {
         let mut text = text.to_owned();
         for (from, to) in &self.fixed {
-            text = text.replace(from, to);
+            text = replace_whole(&text, from, to);
         }
         let text = self.uuids(&text);
         let text = self.producers(&text);
@@ -111,4 +111,17 @@ fn times(text: &str) -> String {
     }
     out.pop();
     out
+}
+
+/// Replaces `from`, except next to a digit: a random port can be part of a longer number, such as a timestamp.
+fn replace_whole(text: &str, from: &str, to: &str) -> String {
+    let is_digit = |letter: char| letter.is_ascii_digit();
+    let mut replaced = text.to_owned();
+    for (start, _) in text.rmatch_indices(from) {
+        let end = start + from.len();
+        if !text[..start].ends_with(is_digit) && !text[end..].starts_with(is_digit) {
+            replaced.replace_range(start..end, to);
+        }
+    }
+    replaced
 }
