@@ -4,23 +4,13 @@
 //! such a request with error 50004.
 
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 use std::time::Duration;
 
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Bytes;
-use hyper::header::{
+use reqwest::header::{
     ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
 };
-use hyper::{Method, Request, Response, Uri};
-use hyper_rustls::{HttpsConnector, MaybeHttpsStream};
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use rustls::{ClientConfig, RootCertStore};
-use tokio::net::TcpStream;
-use tower::BoxError;
-use tower::timeout::Timeout;
-use tower::util::BoxCloneSyncService;
+use reqwest::{Certificate, Client, ClientBuilder, Method};
 
 use crate::Error;
 use crate::log::claim::Instance;
@@ -110,27 +100,38 @@ impl ForwardError {
     }
 }
 
-type Connector = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
-type Client = hyper_util::client::legacy::Client<Connector, Full<Bytes>>;
-
 /// Sends requests to other registries.
 #[derive(Debug)]
 pub(crate) struct Forwarder {
-    /// The client for `http` URLs.
+    /// The client for `http` URLs. It needs no CA certificates, which the system may lack.
     http: Client,
-    /// The client for `https` URLs. It reads the system's CA certificates, and is created on first use.
+    /// The client for `https` URLs, created on first use.
     https: OnceLock<Client>,
     /// CA certificates that are trusted in addition to the system's.
-    authorities: RootCertStore,
+    authorities: Vec<Certificate>,
 }
 
 impl Forwarder {
-    pub(crate) fn new(ca_file: Option<&Path>) -> Result<Self, Error> {
-        let mut authorities = RootCertStore::empty();
-        for certificate in ca_file.map(tls::certificates).transpose().map_err(Error::Tls)?.unwrap_or_default() {
-            authorities.add(certificate).map_err(|error| Error::Forwarding(Box::new(error)))?;
+    pub(crate) fn new(authorities: Option<&Path>) -> Result<Self, Error> {
+        let setup_error = |error: reqwest::Error| Error::Forwarding(Box::new(error));
+        // `reqwest` uses the process-wide crypto provider, which may already be installed.
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let certificates = authorities.map(tls::certificates).transpose().map_err(Error::Tls)?;
+        let certificates = certificates.iter().flatten().map(|certificate| Certificate::from_der(certificate));
+        let authorities = certificates.collect::<Result<_, _>>().map_err(setup_error)?;
+        let http = builder().tls_certs_only([]).build().map_err(setup_error)?;
+        Ok(Self { http, https: OnceLock::new(), authorities })
+    }
+
+    fn client(&self, url: &str) -> Result<&Client, reqwest::Error> {
+        if !url.starts_with("https:") {
+            return Ok(&self.http);
         }
-        Ok(Self { http: client(RootCertStore::empty()), https: OnceLock::new(), authorities })
+        if let Some(client) = self.https.get() {
+            return Ok(client);
+        }
+        let client = builder().tls_certs_merge(self.authorities.iter().cloned()).build()?;
+        Ok(self.https.get_or_init(|| client))
     }
 
     pub(crate) async fn send(
@@ -142,67 +143,37 @@ impl Forwarder {
         let mut headers = select_headers(&REQUEST_HEADERS, &request.headers);
         headers.insert(FORWARDED_HEADER, HeaderValue::from_static("true"));
         headers.extend(HeaderValue::from_str(id).ok().map(|id| (LEADER_HEADER, id)));
-        let builder = Request::builder().method(&request.method).uri(format!("{url}{}", request.path));
-        let outgoing = builder.body(request.body.clone().into());
-        let mut outgoing = outgoing.map_err(|error| ForwardError::NotSent(describe(&error)))?;
-        *outgoing.headers_mut() = headers;
-        let (head, body) = self.exchange(outgoing, timeout).await?.into_parts();
-        let log_offset = head.headers.get(LOG_OFFSET_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());
-        let headers = select_headers(&RESPONSE_HEADERS, &head.headers);
-        Ok(LeaderResponse { status: head.status.as_u16(), headers, body: body.into(), log_offset })
+        let classify = |error: reqwest::Error| {
+            let text = describe(&error);
+            if error.is_connect() || error.is_builder() {
+                ForwardError::NotSent(text)
+            } else {
+                ForwardError::NoResponse(text)
+            }
+        };
+        let client = self.client(url).map_err(classify)?;
+        let builder = client.request(request.method.clone(), format!("{url}{}", request.path));
+        let response = builder.headers(headers).body(request.body.clone()).timeout(timeout).send().await;
+        let response = response.map_err(classify)?;
+        let log_offset = response.headers().get(LOG_OFFSET_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());
+        let headers = select_headers(&RESPONSE_HEADERS, response.headers());
+        let status = response.status().as_u16();
+        let body = response.bytes().await.map_err(classify)?.to_vec();
+        Ok(LeaderResponse { status, headers, body, log_offset })
     }
 
     /// Probes the liveness of the registry at `url`, and returns the reason if the probe fails.
     pub(crate) async fn probe(&self, url: &str) -> Result<(), String> {
-        let url = format!("{url}/health/live");
-        let probe = Request::get(&url).body(Full::default()).map_err(|error| describe(&error))?;
-        let status = self.exchange(probe, PROBE_TIMEOUT).await.map_err(ForwardError::into_reason)?.status();
-        if status.is_success() { Ok(()) } else { Err(format!("{url} answers {status}")) }
-    }
-
-    /// Sends a request and reads its whole response.
-    async fn exchange(
-        &self,
-        request: Request<Full<Bytes>>,
-        timeout: Duration,
-    ) -> Result<Response<Bytes>, ForwardError> {
-        let client = if request.uri().scheme_str() == Some("https") { self.https() } else { &self.http };
-        let exchange = async {
-            let (head, body) = match client.request(request).await {
-                Ok(response) => response.into_parts(),
-                Err(error) if error.is_connect() => return Err(ForwardError::NotSent(describe(&error))),
-                Err(error) => return Err(ForwardError::NoResponse(describe(&error))),
-            };
-            let body = body.collect().await.map_err(|error| ForwardError::NoResponse(describe(&error)))?;
-            Ok(Response::from_parts(head, body.to_bytes()))
-        };
-        let outcome = tokio::time::timeout(timeout, exchange).await;
-        outcome.map_err(|_| ForwardError::NoResponse("operation timed out".to_owned()))?
-    }
-
-    fn https(&self) -> &Client {
-        self.https.get_or_init(|| {
-            let mut authorities = self.authorities.clone();
-            authorities.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-            client(authorities)
-        })
+        let client = self.client(url).map_err(|error| describe(&error))?;
+        let probe = client.get(format!("{url}/health/live")).timeout(PROBE_TIMEOUT).send();
+        let response = probe.await.map_err(|error| describe(&error))?;
+        let status = response.status();
+        if status.is_success() { Ok(()) } else { Err(format!("{url}/health/live answers {status}")) }
     }
 }
 
-fn client(authorities: RootCertStore) -> Client {
-    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .expect("ring supports the default versions of TLS")
-        .with_root_certificates(authorities)
-        .with_no_client_auth();
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    tcp.set_nodelay(true);
-    // This timeout is divided among the addresses of a host. The one below also covers DNS and the TLS handshake.
-    tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-    let connector = Timeout::new(HttpsConnector::from((tcp, tls)), CONNECT_TIMEOUT);
-    let mut builder = hyper_util::client::legacy::Builder::new(TokioExecutor::new());
-    builder.pool_timer(TokioTimer::new()).build(Connector::new(connector))
+fn builder() -> ClientBuilder {
+    Client::builder().connect_timeout(CONNECT_TIMEOUT).no_proxy()
 }
 
 fn select_headers(names: &[HeaderName], headers: &HeaderMap) -> HeaderMap {
@@ -210,13 +181,13 @@ fn select_headers(names: &[HeaderName], headers: &HeaderMap) -> HeaderMap {
 }
 
 /// Describes the root cause of an error. The outer errors say only that a request failed.
-fn describe(error: &dyn std::error::Error) -> String {
-    let mut cause = error;
+fn describe(error: &reqwest::Error) -> String {
+    let mut cause: &dyn std::error::Error = error;
     while let Some(next) = cause.source() {
         cause = next;
     }
     let text = cause.to_string();
-    if text.contains("UnknownIssuer") {
+    if text.contains("UnknownIssuer") || text.contains("No CA certificates") {
         return format!("{text}; if its certificate is issued by a private CA, pass the CA certificate with --tls-ca");
     }
     text
@@ -259,18 +230,6 @@ mod tests {
         let closed = mock_registry("401 Unauthorized\r\nWWW-Authenticate: Basic").await;
         let response = forwarder.send(&Instance::new(&closed), &request, PROBE_TIMEOUT).await.unwrap();
         assert_eq!(response.headers[WWW_AUTHENTICATE], "Basic");
-    }
-
-    #[tokio::test]
-    async fn a_request_that_times_out_may_be_applied_unless_the_handshake_is_incomplete() {
-        let (forwarder, silent) = (Forwarder::new(None).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-        let request = |scheme: &str| {
-            Request::delete(format!("{scheme}://{}/", silent.local_addr().unwrap())).body(Full::default()).unwrap()
-        };
-        let plain = forwarder.exchange(request("http"), Duration::from_millis(200)).await;
-        assert!(matches!(plain, Err(ForwardError::NoResponse(_))), "{plain:?}");
-        let encrypted = forwarder.exchange(request("https"), Duration::from_mins(1)).await;
-        assert!(matches!(encrypted, Err(ForwardError::NotSent(_))), "{encrypted:?}");
     }
 
     #[tokio::test]

@@ -396,7 +396,7 @@ fn advertised_url(config: &Config, listening: SocketAddr) -> Result<String, Erro
         let scheme = if config.http.tls.is_some() { "https" } else { "http" };
         return Ok(format!("{scheme}://{host}:{}", listening.port()));
     };
-    let parsed = url::Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
+    let parsed = reqwest::Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
     parsed.map(|_| url.clone()).ok_or_else(|| Error::Advertise { url: url.clone() })
 }
 

@@ -87,8 +87,8 @@ impl ForwardAttempts {
 
 #[cfg(test)]
 mod tests {
-    use hyper::Method;
-    use hyper::header::HeaderMap;
+    use reqwest::Method;
+    use reqwest::header::HeaderMap;
 
     use super::*;
     use crate::log::claim::Instance;
