@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -51,6 +52,8 @@ impl Build {
         let value = include_str!("../../.cargo/config.toml").lines().find_map(|line| line.strip_prefix("MAKEFILES = "));
         make.env("MAKEFILES", value.unwrap().trim_matches('\'')).env("LIBRDKAFKA_MAKEFILE", makefile);
         make.env("XDG_CACHE_HOME", cache).env("CFLAGS", format!("-I{}", out.display()));
+        // A test can replace a program by a file in `out`.
+        make.env("PATH", format!("{}:{}", out.display(), std::env::var("PATH").unwrap()));
         make.envs([
             ("CARGO_PKG_NAME", self.package),
             ("OPT_LEVEL", self.level),
@@ -129,6 +132,17 @@ fn objects_of_an_earlier_build_in_the_same_directory_are_not_cached() {
 fn a_cache_that_cannot_be_written_does_not_fail_the_build() {
     let file = tempfile::NamedTempFile::new().unwrap();
     assert_eq!(PLAIN.run(file.path()), compiled("2.16 plain unoptimised"));
+}
+
+#[test]
+fn a_full_disk_leaves_no_partial_library_in_the_cache() {
+    let [cache, out] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let copy = out.path().join("cp");
+    let script = "#!/bin/sh\ncase $2 in */partial.*) head -c 100 \"$1\" >\"$2\"; exit 1 ;; esac\nexec /bin/cp \"$@\"\n";
+    fs::write(&copy, script).unwrap();
+    fs::set_permissions(&copy, fs::Permissions::from_mode(0o755)).unwrap();
+    assert_eq!(PLAIN.run_in(out.path(), cache.path()), compiled("2.16 plain unoptimised"));
+    assert_eq!(entries(cache.path()), Vec::<PathBuf>::new());
 }
 
 #[test]

@@ -49,8 +49,10 @@ librdkafka.a:
 	done; \
 	rm -f compiled.a $(SRCS:.c=.o); \
 	$(MAKE) compiled.a LIBNAME=compiled; \
+	partial=; \
 	{ mkdir -p "$$entries" && partial=$$(mktemp "$$entries/partial.XXXXXX") && cp compiled.a "$$partial" && \
-		mv "$$partial" "$$entries/$$(checksum compiled.a).a"; } || echo "Cannot write to $$entries"; \
+		mv "$$partial" "$$entries/$$(checksum compiled.a).a"; } || \
+		{ rm -f "$$partial"; echo "Cannot write to $$entries"; }; \
 	mv compiled.a $@
 
 .PHONY: librdkafka.a
