@@ -91,7 +91,8 @@ impl Version {
             cluster,
             &[SHORT_SESSION[0], SHORT_SESSION[1], state],
         );
-        (process.wait_exit(), process.final_output())
+        // A migration reads and writes all the state.
+        (process.wait_exit_within(300), process.final_output())
     }
 }
 

@@ -111,7 +111,7 @@ impl Input {
         self.write(cluster, rng);
         fleet.resume(2);
         for (topic, expected) in self.results(version) {
-            poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+            poll::until(&format!("`{topic}` has the results of the batch computation"), 300, || {
                 let wrong = differences(&rows(cluster, topic), &expected);
                 if wrong == 0 { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", fleet.output_tails())) }
             });

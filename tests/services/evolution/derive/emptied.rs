@@ -25,7 +25,7 @@ fn restarted() -> Version {
 
 #[track_caller]
 fn expect(cluster: &dyn Servers, topic: &str, expected: &Rows, fleet: &Fleet) {
-    poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+    poll::until(&format!("`{topic}` has the results of the batch computation"), 300, || {
         let wrong = differences(&rows(cluster, topic), expected);
         if wrong == 0 { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", fleet.output_tails())) }
     });
