@@ -79,6 +79,10 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier, part: Part) -> Result<Vec<Job
             groups.entry((variant, &test.suite.name, group)).or_default().push(test);
         }
     }
+    let mut groups: Vec<_> = groups.into_iter().collect();
+    if part != Part::WHOLE {
+        groups.sort_by_cached_key(|((variant, ..), tests)| cost_class(*variant, tests));
+    }
     let environment = environment(tier)?;
     let mut clusters: BTreeMap<&str, Arc<SharedKafka>> = BTreeMap::new();
     let (mut jobs, mut servers) = (Vec::new(), BTreeSet::new());
@@ -111,6 +115,16 @@ pub(super) fn jobs(tests: &[Test<'_>], tier: Tier, part: Part) -> Result<Vec<Job
     Ok(jobs)
 }
 
+/// Jobs of one class take about equally long, and those with the same lock run one after another. Each part should
+/// therefore get its share of every class.
+fn cost_class<'a>(variant: Variant, tests: &[&Test<'a>]) -> (bool, BTreeSet<&'a str>) {
+    (variant != Variant::Remote && tests.iter().any(|test| test.has("scales")), locks(tests))
+}
+
+fn locks<'a>(tests: &[&Test<'a>]) -> BTreeSet<&'a str> {
+    tests.iter().flat_map(|test| test.values("lock")).collect()
+}
+
 fn install_job(name: &str, tier: Tier, environment: &Environment) -> Job {
     let mut command = supervisor::command(Priority::Normal, shell::this_program());
     command.args([INSTALL, name]).envs(environment.iter().cloned());
@@ -133,7 +147,7 @@ pub(super) fn sort(jobs: &mut [Job]) {
 fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     let suite = tests[0].suite;
     let names: Vec<String> = tests.iter().map(|test| test.name.to_owned()).collect();
-    let locks: BTreeSet<&str> = tests.iter().flat_map(|test| test.values("lock")).collect();
+    let locks = locks(tests);
     let priority = if locks.contains(CARGO) { Priority::Normal } else { Priority::Low };
     let mut command = supervisor::command(priority, &suite.executable);
     command.args(["--exact", "--test-threads", "1", "--color", "never"]);
@@ -164,4 +178,22 @@ fn environment(tier: Tier) -> Result<Environment, String> {
 /// Gives each variable its value from the environment, or else its default.
 fn with_overrides(defaults: &[(&'static str, &str)]) -> Environment {
     defaults.iter().map(|(name, value)| (*name, std::env::var_os(name).unwrap_or(value.into()))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::suite::Suite;
+    use super::super::tiers::Rules;
+    use super::*;
+
+    #[test]
+    fn the_parts_share_the_scaled_tests_and_those_of_each_lock() {
+        let rules = "# The locks:\n#   jvm  Java\n\nit * soak\nit a|c scales\nit b|d lock=jvm";
+        let (rules, suites) = (Rules::parse(rules).unwrap(), [Suite::of("it", &["a", "b", "c", "d"])]);
+        let tests = rules.assign(&suites).unwrap();
+        let names = |part: &str| -> Vec<String> {
+            jobs(&tests, Tier::Soak, part.parse().unwrap()).unwrap().into_iter().map(|job| job.name).collect()
+        };
+        assert_eq!(["1/2", "2/2"].map(names), [["install soak", "it b", "it a"], ["install soak", "it d", "it c"]]);
+    }
 }

@@ -94,7 +94,7 @@ impl Rules {
         Self::parse(&shell::read(&shell::root().join(FILE))?)
     }
 
-    fn parse(text: &str) -> Result<Self, String> {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
         // A misspelt lock would silently have no effect, so only the locks listed in the file's header are accepted.
         let header = text.lines().skip_while(|line| *line != "# The locks:").take_while(|line| !line.is_empty());
         let locks: Vec<&str> = header.filter_map(|line| line.strip_prefix("#   ")?.split(' ').next()).collect();
