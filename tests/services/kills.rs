@@ -184,7 +184,8 @@ impl<C: Killable> System<C> {
 
         let Self { cluster, fleets: [copiers, handlers, billers], .. } = self;
         copiers.stop();
-        billers.stop();
+        let billing_log = billers.stop();
+        let billing_log: Vec<&str> = billing_log.lines().filter(|line| !line.starts_with("handled ")).collect();
         let handled = handled(&handlers.stop());
         assert_exactly_once(&cluster, "orders", written);
         assert_exactly_once(&cluster, "copies", written);
@@ -192,7 +193,12 @@ impl<C: Killable> System<C> {
         let handled = Balance::of(&cluster, FRAGILE, written, handled);
         let faults = [("billed", &billed.lost), ("billed once", &billed.duplicated), ("handled", &handled.lost)];
         for (what, faults) in faults {
-            assert!(faults.is_empty(), "{} were not {what}: {:?}", faults.len(), first(faults));
+            let (count, first) = (faults.len(), first(faults));
+            assert!(
+                faults.is_empty(),
+                "{count} were not {what}: {first:?}\nthe log of `billing`:\n{}",
+                billing_log.join("\n")
+            );
         }
         let count = |topic: String| admin::committed_values(&cluster, &topic).len();
         let [exactly_once, at_least_once] =
