@@ -21,7 +21,7 @@ use crate::mock_server::{MockServer, Response};
 use crate::{class_archive, file_lock, jars, poll};
 
 /// The topic prefixes of the tests that use [`Kafka::shared`]. `_` covers Kafka's internal topics and the logs of registries.
-const RESERVED_PREFIXES: [&str; 3] = ["_", "rust-", "scribes-"];
+const RESERVED_PREFIXES: [&str; 5] = ["_", "kafkajs-", "node-", "rust-", "scribes-"];
 /// The prefix of the topics in which `topology apply` records ownership.
 const OWNERSHIP_PREFIX: &str = "__topology";
 /// Tests that kill services use short sessions.
