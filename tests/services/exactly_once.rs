@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::{Action, Fault, FaultEffect, RequestFault};
+use broker::{Action, Coordinator, Fault, FaultEffect, RequestFault};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::producer::{BaseProducer, Producer as _};
 use rdkafka::{Offset, TopicPartitionList};
@@ -96,6 +96,81 @@ pub(crate) fn a_zombie_copier_writes_no_duplicates() {
         copier.stop();
     }
     assert_exactly_once(&cluster, "copies", &written);
+}
+
+/// The client of a static member then rejoins with its remaining partitions, and does not report them as lost.
+pub(crate) fn a_session_that_expires_during_a_rebalance_causes_no_duplicates() {
+    let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
+    admin::create(&cluster, "orders", 2, &[]);
+    admin::create(&cluster, "copies", 1, &[]);
+    let write = |values: &[&str]| (0..2).for_each(|partition| admin::write(&cluster, "orders", partition, values));
+    let start = |instance, gate: &Gate| {
+        let own = [("TOPOLOGY_INSTANCE", instance), ("TOPOLOGY_KAFKA_GROUP_INSTANCE_ID", instance), gate.variable()];
+        Service::start("patient once", &cluster, &[&SHORT_SESSION[..], &own].concat())
+    };
+    let wait_for_copies = |value: &str, copier: &Service| {
+        poll::until(&format!("`{value}` is copied from both partitions"), 60, || {
+            let copies = admin::committed_values(&cluster, "copies");
+            let count = copies.iter().filter(|copy| *copy == value).count();
+            if count >= 2 { Ok(copies) } else { Err(format!("{copies:?}\n{}", copier.output())) }
+        })
+    };
+    let (zombie_gate, open_gate) = (Gate::closed(), Gate::closed());
+    open_gate.open();
+    let zombie = start("0", &zombie_gate);
+    write(&["first", "wait"]);
+    wait_for_copies("first", &zombie);
+
+    // The revocation of one partition waits for its handler, so the zombie is suspended in the middle of the rebalance.
+    let other = start("1", &open_gate);
+    other.wait_for("owns no partition", 1);
+    zombie.signal(Signal::STOP);
+    wait_for_copies("wait", &other);
+    other.stop();
+    zombie.signal(Signal::CONT);
+    zombie_gate.open();
+
+    write(&["last"]);
+    let copies = wait_for_copies("last", &zombie);
+    assert_eq!(copies, ["first", "first", "wait", "wait", "last", "last"], "{}", zombie.stop());
+}
+
+/// A coordinator stores a generation only when its rebalance is complete. After a restart it uses the number again, and
+/// accepts the offsets that were sent in the forgotten generation.
+pub(crate) fn a_coordinator_that_restarts_during_a_rebalance_causes_no_duplicates() {
+    let cluster = admin::cluster();
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let start = |instance| {
+        let environment = [("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200"), ("TOPOLOGY_INSTANCE", instance)];
+        Service::start("copier once", &cluster, &environment)
+    };
+    let delay = |api, millis, times| {
+        let slow = RequestFault::api(api, FaultEffect::Delay { millis }).times(times);
+        cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
+    };
+    let wait_until_delayed = || {
+        poll::until("the requests arrive", 30, || match cluster.faults() {
+            faults if faults.is_empty() => Ok(()),
+            faults => Err(format!("{faults:?}")),
+        });
+    };
+    let copier = start("0");
+    admin::write(&cluster, "orders", 0, &["first"]);
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+
+    delay("SyncGroup", 2_000, 2);
+    let other = start("1");
+    wait_until_delayed();
+    other.kill();
+    delay("TxnOffsetCommit", 4_000, 1);
+    admin::write(&cluster, "orders", 0, &["late"]);
+    wait_until_delayed();
+    cluster.forget_coordinator(Coordinator::Group, "copiers").expect("the coordinator reloads its groups");
+
+    admin::write(&cluster, "orders", 0, &["last"]);
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+    let log = copier.stop();
+    assert_eq!(admin::committed_values(&cluster, "copies"), ["first", "late", "last"], "{log}");
 }
 
 pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {

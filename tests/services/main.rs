@@ -264,6 +264,8 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         output_is_committed_while_the_next_record_is_in_flight,
         a_repeatedly_killed_copier_copies_each_record_once,
         a_zombie_copier_writes_no_duplicates,
+        a_session_that_expires_during_a_rebalance_causes_no_duplicates,
+        a_coordinator_that_restarts_during_a_rebalance_causes_no_duplicates,
         a_copier_recovers_promptly_after_losing_its_partitions,
         copiers_wait_for_pending_offsets_instead_of_resetting,
         a_newer_copier_with_the_same_instance_id_fences_the_older,

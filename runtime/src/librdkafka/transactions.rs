@@ -48,29 +48,30 @@ impl GroupMetadata {
 
     #[cfg(test)]
     pub(crate) fn member(&self) -> (String, i32) {
-        let metadata = self.0.as_ptr();
-        // SAFETY: the metadata is alive, and metadata created by `of_member` has a member id.
+        (self.member_id(), self.generation())
+    }
+
+    /// Empty while the consumer is not a member.
+    pub(crate) fn member_id(&self) -> String {
+        // SAFETY: the metadata is alive, and its member id is a C string or null.
         unsafe {
-            let member = CStr::from_ptr(bindings::rd_kafka_consumer_group_metadata_member_id(metadata));
-            let generation = bindings::rd_kafka_consumer_group_metadata_generation_id(metadata);
-            (member.to_string_lossy().into_owned(), generation)
+            let id = bindings::rd_kafka_consumer_group_metadata_member_id(self.0.as_ptr());
+            if id.is_null() { String::new() } else { CStr::from_ptr(id).to_string_lossy().into_owned() }
         }
+    }
+
+    fn generation(&self) -> i32 {
+        // SAFETY: the metadata is alive.
+        unsafe { bindings::rd_kafka_consumer_group_metadata_generation_id(self.0.as_ptr()) }
     }
 
     /// Whether the coordinator has admitted the member. Under the consumer protocol, a member has an id even earlier.
     pub(crate) fn has_joined(&self) -> bool {
-        // SAFETY: the metadata is alive.
-        unsafe { bindings::rd_kafka_consumer_group_metadata_generation_id(self.0.as_ptr()) > 0 }
+        self.generation() > 0
     }
 
     fn names_a_member(&self) -> bool {
-        let metadata = self.0.as_ptr();
-        // SAFETY: the metadata is alive, and its member id is a C string or null.
-        unsafe {
-            let member = bindings::rd_kafka_consumer_group_metadata_member_id(metadata);
-            let has_id = !member.is_null() && !CStr::from_ptr(member).is_empty();
-            has_id && bindings::rd_kafka_consumer_group_metadata_generation_id(metadata) >= 0
-        }
+        !self.member_id().is_empty() && self.generation() >= 0
     }
 }
 

@@ -119,6 +119,14 @@ impl Assignment {
         self.0.iter_mut().flat_map(|(topic, all)| all.iter_mut().map(|(partition, owned)| (*topic, *partition, owned)))
     }
 
+    pub(crate) fn partitions(&self) -> TopicPartitionList {
+        let mut list = TopicPartitionList::new();
+        for (topic, partition, _) in self.iter() {
+            list.add_partition(topic, partition);
+        }
+        list
+    }
+
     /// The partitions whose fetching is suspended, as a request for their end offsets.
     pub(crate) fn full_ends(&self) -> TopicPartitionList {
         let mut full = TopicPartitionList::new();

@@ -61,6 +61,7 @@ impl ConsumerContext for Member {
         self.co_partitioning.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
+            self.begin_assignment(client, partitions);
             let mut positioned = partitions.clone();
             let resolved = positions::fill(client, &mut positioned, &self.shutdown);
             self.start_tasks(&positioned, &resolved);

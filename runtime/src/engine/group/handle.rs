@@ -21,7 +21,8 @@ pub(crate) struct GroupHandle(pub(super) Weak<Authenticated<Client>>);
 
 impl GroupOffsets for GroupHandle {
     fn metadata(&self) -> Option<GroupMetadata> {
-        GroupMetadata::of(&*self.0.upgrade()?)
+        let client = self.0.upgrade()?;
+        client.context().group_metadata(&client)
     }
 
     fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {

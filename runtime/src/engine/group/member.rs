@@ -2,10 +2,12 @@
 //!
 //! * `polling`: the thread that owns the consumer.
 //! * `commits`: the offsets that this thread commits.
+//! * `identity`: the member id that owns the partitions.
 //! * `status`: the member's readiness and metrics.
 
 mod polling;
 mod commits;
+mod identity;
 mod status;
 
 use std::collections::HashMap;
@@ -126,6 +128,8 @@ pub(crate) struct Member {
     pub(super) protocol: GroupProtocol,
     pub(super) shutdown: Shutdown,
     assignment: Mutex<Assignment>,
+    /// The member id at the last assignment.
+    assigned_to: Mutex<Option<String>>,
     pub(super) co_partitioning: CoPartitioning,
     pub(super) prefetch: Prefetch,
     own_topics: Vec<&'static str>,
@@ -185,6 +189,7 @@ impl Member {
             protocol: GroupProtocol::of(service.settings()),
             shutdown: service.shutdown().clone(),
             assignment: Mutex::default(),
+            assigned_to: Mutex::default(),
             co_partitioning: CoPartitioning::default(),
             prefetch: Prefetch::default(),
             own_topics: membership.own_topics,
@@ -203,6 +208,10 @@ impl Member {
     /// The assigned partitions. Never hold this lock across a client call that can invoke a callback.
     pub(super) fn assignment(&self) -> MutexGuard<'_, Assignment> {
         self.assignment.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn assigned_to(&self) -> MutexGuard<'_, Option<String>> {
+        self.assigned_to.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts the tasks of newly assigned partitions, before they are fetched.
@@ -255,10 +264,10 @@ impl Member {
     pub(super) fn revoke(&self, client: &Client, list: &TopicPartitionList) {
         let removed = self.assignment().remove(list);
         self.release(client, removed);
-        // Under the consumer protocol, the member epoch is unchanged while more revocations are pending, so it may not
-        // fence offsets in flight. Wait until the coordinator has them: the next owner then waits for their
-        // transaction.
-        if let (GroupProtocol::Consumer, Some(transactions)) = (self.protocol, &self.transactions) {
+        // The next generation may not fence offsets in flight: a coordinator that restarts during a rebalance uses its
+        // number again, and a member epoch is unchanged while more revocations are pending. Wait until the coordinator
+        // has the offsets: the next owner then waits for their transaction.
+        if let Some(transactions) = &self.transactions {
             transactions.await_offsets_in_flight();
         }
     }
@@ -277,19 +286,23 @@ impl Member {
 
     /// Finishes the records in flight and commits them, unless the assignment was lost.
     fn release(&self, client: &Client, mut partitions: Vec<(&'static str, i32, AssignedPartition)>) {
-        if client.assignment_lost() {
+        if partitions.is_empty() {
+            return;
+        }
+        if self.is_assignment_lost(client) {
             partitions.iter().for_each(|(_, _, owned)| owned.partition_state.lose());
         }
         assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
-        let progress = self.last_offsets(client, &partitions);
+        let progress = (!self.is_assignment_lost(client)).then(|| self.last_offsets(client, &partitions));
         for (topic, partition, owned) in &partitions {
             // Cancel any pending offset renewal, because a late commit would undo the next owner's progress.
             owned.partition_state.lose();
             self.metrics.forget_lag(topic, *partition);
         }
-        if client.assignment_lost() {
-            tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
-        } else if progress.count() > 0
+        let Some(progress) = progress else {
+            return tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
+        };
+        if progress.count() > 0
             && let Err(error) = self.commit_final(client, &progress)
         {
             self.metrics.commit_failed();

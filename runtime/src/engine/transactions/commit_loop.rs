@@ -268,8 +268,8 @@ impl CommitLoop {
         let group = self.group.get().and_then(|group| group.metadata());
         let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
         let sending = self.sending_offsets.lock();
-        // Check ownership after reading the group metadata. If a partition is lost after this check, its new owner has
-        // a later generation, so the coordinator refuses these offsets.
+        // Check ownership after reading the group metadata. If a partition is lost after this check, the member rejoins
+        // only when the coordinator has these offsets. Any other new owner has a later generation, which fences them.
         if written.iter().any(PendingCommit::is_lost) {
             return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }

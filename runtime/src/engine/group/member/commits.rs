@@ -18,9 +18,6 @@ impl Member {
         partitions: &[(&'static str, i32, AssignedPartition)],
     ) -> TopicPartitionList {
         let mut offsets = TopicPartitionList::new();
-        if partitions.is_empty() || client.assignment_lost() {
-            return offsets;
-        }
         let ids = self.refresh_topic_ids(client);
         for (topic, partition, owned) in partitions {
             // The topic is deleted. Commit nothing, because it may be recreated before the commit arrives.
