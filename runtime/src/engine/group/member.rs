@@ -300,6 +300,9 @@ impl Member {
             self.metrics.forget_lag(topic, *partition);
         }
         let Some(progress) = progress else {
+            for (topic, partition, _) in &partitions {
+                commits::discard_stored_offset(client, topic, *partition);
+            }
             return tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
         };
         if progress.count() > 0

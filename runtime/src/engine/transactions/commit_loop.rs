@@ -19,7 +19,7 @@ use crate::client::producer::limits::Refusal;
 use crate::client::producer::probe::Probe;
 use crate::client::producer::transactor::Transactor;
 use crate::engine::offset_metadata::MemberMetadata;
-use crate::librdkafka::TransactionError;
+use crate::librdkafka::{OffsetCommit, TransactionError};
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
 
@@ -265,16 +265,7 @@ impl CommitLoop {
         let ends = written.iter().flat_map(|pending| &pending.ends);
         let last: BTreeMap<_, _> = ends.map(|end| ((end.topic, end.partition_state.partition()), end)).collect();
         let offsets: Vec<_> = last.into_values().map(|end| end.to_commit(&self.offset_metadata)).collect();
-        let group = self.group.get().and_then(|group| group.metadata());
-        let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
-        let sending = self.sending_offsets.lock();
-        // Check ownership after reading the group metadata. If a partition is lost after this check, the member rejoins
-        // only when the coordinator has these offsets. Any other new owner has a later generation, which fences them.
-        if written.iter().any(PendingCommit::is_lost) {
-            return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
-        }
-        self.with_retries(|| self.writer().send_offsets(&offsets, &group, CALL_TIMEOUT))?;
-        drop(sending);
+        self.send_offsets(written, &offsets)?;
         topic_check.map_or(Ok(()), TopicCheck::finish)?;
         self.attempted = commits;
         let requested = self.writer().now();
@@ -284,13 +275,31 @@ impl CommitLoop {
         Ok(commits)
     }
 
+    /// Adds the offsets of pending commits to the transaction, retrying for as long as their partitions are assigned.
+    fn send_offsets(&self, written: &[PendingCommit], offsets: &[OffsetCommit<'_>]) -> Result<(), Aborted> {
+        let group = self.group.get().and_then(|group| group.metadata());
+        let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
+        let _sending = self.sending_offsets.lock();
+        // Check ownership after reading the group metadata. If a partition is lost after this check, the member rejoins
+        // only when the coordinator has these offsets. Any other new owner has a later generation, which fences them.
+        while !written.iter().any(PendingCommit::is_lost) {
+            match self.writer().send_offsets(offsets, &group, CALL_TIMEOUT) {
+                Err(error) if self.may_retry(&error) => tracing::debug!("retrying to send the offsets: {error}"),
+                outcome => return Ok(outcome?),
+            }
+        }
+        Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()))
+    }
+
+    fn may_retry(&self, error: &TransactionError) -> bool {
+        error.is_retryable && !self.shutdown.is_set()
+    }
+
     /// Retries a call until it succeeds or fails permanently.
     pub(super) fn with_retries(&self, step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
         loop {
             match step() {
-                Err(error) if error.is_retryable && !self.shutdown.is_set() => {
-                    tracing::debug!("retrying a transactional call: {error}")
-                }
+                Err(error) if self.may_retry(&error) => tracing::debug!("retrying a transactional call: {error}"),
                 outcome => return outcome,
             }
         }

@@ -209,7 +209,7 @@ impl Member {
 }
 
 /// Keeps the client from committing the offset that is stored for a partition.
-fn discard_stored_offset(client: &Client, topic: &str, partition: i32) {
+pub(super) fn discard_stored_offset(client: &Client, topic: &str, partition: i32) {
     let mut without_offset = TopicPartitionList::new();
     without_offset.add_partition(topic, partition);
     if let Err(error) = client.store_offsets(&without_offset) {
