@@ -43,8 +43,8 @@ mod syntax;
 use codec::state_schema::{RETRACTING, are_equivalent};
 use quote::ToTokens as _;
 use topology::internal::ir::{
-    Cluster, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage, StoredRows,
-    Topology,
+    Cluster, Compression, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage,
+    StoredRows, Topology,
 };
 use topology::name::TopicName;
 
@@ -202,6 +202,7 @@ fn uses_zstd(topology: &Topology) -> bool {
     });
     let mut configs = topology.topics.iter().map(|topic| &topic.config).chain(overrides);
     configs.any(|config| config.get("compression.type").is_some_and(|codec| codec.value == "zstd"))
+        || topology.topics.iter().any(|topic| topology.compression(topic) == Compression::Zstd)
 }
 
 /// Whether services need the runtime's feature `tls`, and so OpenSSL, to run in an environment.

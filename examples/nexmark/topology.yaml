@@ -11,6 +11,7 @@ environments:
 
 defaults:
   topics: { partitions: 4, replication_factor: 1, retention: forever }
+  services: { compression: lz4 }
 
 schemas:
   person:         { file: nexmark.avdl, type: nexmark.Person }

@@ -19,7 +19,7 @@ pub mod format {
 /// Sending records: the producer that handlers and services use, and the service that only produces.
 ///
 /// The producer is idempotent: within one process, records are written once and in order for each partition, even if
-/// connections break. It partitions keys by murmur2, like the Java client, so their topics are co-partitioned.
+/// connections break. It partitions keys by murmur2, like the Java client, unless their topic has another partitioner.
 pub mod producer {
     pub use crate::client::producer::{Delivery, Payload, Producer, Queueing};
     #[cfg(feature = "streams")]

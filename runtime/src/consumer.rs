@@ -11,8 +11,8 @@ use crate::client::producer::{AckTracker, MAX_RECORDS};
 use crate::engine::application::{Application, TaskResources, common_settings};
 use crate::engine::failure::bounded;
 use crate::engine::failure_router::FailureTopics;
-use crate::engine::output::Output;
-use crate::engine::policy::{OnError, Start};
+use crate::engine::output::{HeaderInheritance, Output};
+use crate::engine::policy::{Assignor, OnError, Start};
 use crate::engine::task::SimpleTask;
 use crate::engine::{Failure, RawRecord, Task};
 use crate::record::error::HandlerError;
@@ -40,6 +40,21 @@ impl Consumer {
     }
 
     common_settings!();
+
+    /// Sets the partition assignment strategy, which the other members of the group must offer. Default:
+    /// [`Assignor::CooperativeSticky`].
+    #[must_use]
+    pub fn assignor(mut self, assignor: Assignor) -> Self {
+        self.application.assignor = assignor;
+        self
+    }
+
+    /// Limits the headers that output inherits from its input to the W3C trace context and these. Default: all.
+    #[must_use]
+    pub fn inherit_headers(mut self, names: &'static [&'static str]) -> Self {
+        self.application.inheritance = HeaderInheritance::Listed(names);
+        self
+    }
 
     /// Sets the handler's timeout for one record. On timeout the handler's future is dropped, which counts as a
     /// retryable error. Default: no timeout.

@@ -76,7 +76,7 @@ pub use engine::failure_router::FailureTopics;
 pub use engine::flow_settings::current_settings;
 pub use engine::header::header;
 pub use engine::output::{Output, Staged};
-pub use engine::policy::{self, OnError, Start, Then};
+pub use engine::policy::{self, Assignor, OnError, Start, Then};
 pub use futures_core::Stream;
 pub use processor::Processor;
 pub use record::error::{self, HandlerError, SendError};

@@ -50,7 +50,7 @@ pub(crate) use outgoing::{Compaction, Outgoing};
 pub(crate) use report::{Receipt, Report, Reports};
 pub(crate) use topic_ids::{NO_TOPIC_ID, TopicId, TopicIds};
 pub(crate) use transactions::GroupMetadata;
-pub(crate) use write::{Refused, Writer, WriterContext};
+pub(crate) use write::{Refused, TopicConfig, Writer, WriterContext};
 
 #[cfg(test)]
 mod tests {

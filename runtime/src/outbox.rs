@@ -83,7 +83,12 @@ impl<D: Storage> Outbox<D> {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Inserting<'a, D> {
-        Inserting::new(&self.shared, connection, self.shared.encoder.row(topic, key, value))
+        let mut inserting = Inserting::new(&self.shared, connection, self.shared.encoder.row(topic, key, value));
+        let schemas = self.shared.encoder.topics().iter().find(|schemas| schemas.declared == topic.name());
+        for (name, text) in schemas.map_or(&[][..], |schemas| schemas.headers::<V>(value)) {
+            inserting = inserting.header(&String::from_utf8_lossy(name), text.unwrap_or_default());
+        }
+        inserting
     }
 }
 

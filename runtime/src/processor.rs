@@ -106,7 +106,7 @@ impl Processor {
     /// As [`source`](Self::source), for functions that need only the key and value. Strings and bytes are not copied.
     #[must_use]
     pub fn flow<K: Format, V: Format>(mut self, topic: Topic<K, V>, flow: BorrowingFlow<K, V>) -> Self {
-        self.pass(topic, move |raw, schemas, output| raw.lend(&topic, schemas, |key, value| flow(key, value, output)));
+        self.pass(topic, move |raw, schemas, output| output.pass(raw, (&topic, schemas), flow));
         self
     }
 

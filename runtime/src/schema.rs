@@ -9,6 +9,7 @@
 //! * [`resolution`]: reads Avro data of another writer schema. [`protobuf`]: message indexes.
 
 pub(crate) mod format;
+pub(crate) mod constant_headers;
 pub(crate) mod id_header;
 pub(crate) mod key_version;
 pub(crate) mod prefix;

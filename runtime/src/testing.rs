@@ -282,10 +282,10 @@ impl Harness {
     ) -> Outcome {
         use std::borrow::Borrow as _;
         let given = |message: &Message<K::Value, V::Value>| {
+            let mut record = self.encode(topic, message.key.borrow(), message.value.borrow());
             let headers = message.headers.iter();
-            let headers = headers.map(|(name, value)| (name.as_bytes().to_vec(), value.map(<[u8]>::to_vec))).collect();
-            let record = self.encode(topic, message.key.borrow(), message.value.borrow());
-            OwnedRecord { timestamp: message.timestamp, headers, ..record }
+            record.headers.extend(headers.map(|(name, value)| (name.as_bytes().to_vec(), value.map(<[u8]>::to_vec))));
+            OwnedRecord { timestamp: message.timestamp, ..record }
         };
         let records = messages.iter().map(given).collect();
         self.handle(topic.cluster_name(), records)
@@ -354,8 +354,10 @@ impl Harness {
             (write(&mut bytes) == Presence::Bytes).then_some(bytes)
         };
         let key = written(&|out| K::encode(key, &schemas.key, out));
+        let headers =
+            schemas.headers::<V>(value).iter().map(|(name, text)| (name.to_vec(), text.map(Vec::from))).collect();
         let value = written(&|out| V::encode(value, &schemas.value, out));
-        OwnedRecord { key, value, ..OwnedRecord::default() }
+        OwnedRecord { key, value, headers, ..OwnedRecord::default() }
     }
 
     fn schemas(&self, topic: &str) -> &TopicSchemas {

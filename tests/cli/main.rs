@@ -42,6 +42,7 @@ mod schema_pull;
 mod sql;
 mod startup;
 mod state;
+mod stock_clients;
 mod symlinks;
 mod teams;
 mod toolchains;

@@ -106,8 +106,8 @@ fn an_upgrade_keeps_the_layout_the_generated_code_and_the_findings() {
 
         let output = binary::run(project.path(), &["upgrade"]).expect_code(0).transcript();
         assert_contains(&output, &["from version 1 to 2", "`lints.FIELD_NUMBER_CHANGED: warn`"]);
-        let kept =
-            "\nlints:\n  FIELD_NUMBER_CHANGED: warn\n  ENUM_VALUE_NUMBER_CHANGED: warn\n  RESERVED_NUMBER_USED: warn\n";
+        let kept = "\nlints:\n  FIELD_NUMBER_CHANGED: warn\n  ENUM_VALUE_NUMBER_CHANGED: warn\n  RESERVED_NUMBER_USED: warn\n\
+             \ndefaults:\n  services: { compression: lz4 }\n";
         let expected = (MANIFEST.replace("version:  1", "version:  2") + kept).replace('\n', newline);
         assert_eq!(read(project.path()), expected);
         binary::run(project.path(), &["generate", "--check"]).expect_code(0);
@@ -126,7 +126,9 @@ fn an_upgrade_keeps_the_layout_the_generated_code_and_the_findings() {
 #[test]
 fn an_upgrade_writes_only_the_defaults_that_the_manifest_relies_on() {
     let plain = "\u{feff}topology: bank\nversion: '1'\ntopics: { notes: { value: string } }";
-    let declared = format!("{MANIFEST}lints: {{ RESERVED_NUMBER_USED: allow }} # old\n");
+    let declared = format!(
+        "{MANIFEST}defaults: {{ services: {{ compression: zstd }} }}\nlints: {{ RESERVED_NUMBER_USED: allow }} # old\n"
+    );
     let completed = "allow, FIELD_NUMBER_CHANGED: warn, ENUM_VALUE_NUMBER_CHANGED: warn }";
     for (before, after) in [
         (plain, plain.replace("'1'", "2")),
@@ -135,6 +137,26 @@ fn an_upgrade_writes_only_the_defaults_that_the_manifest_relies_on() {
         let project = project(before);
         binary::run(project.path(), &["upgrade"]).expect_code(0);
         assert_eq!(read(project.path()), after);
+    }
+}
+
+#[test]
+fn an_upgrade_keeps_what_services_write() {
+    let manifest = format!(
+        "{}processors: {{ copier: {{ flow: {{ in: {{ source: transfers }}, out: {{ from: in, sink: copies }} }} }} }}\n",
+        MANIFEST
+            .replace("value: transfer }", "value: transfer }, copies: { key: string, value: transfer }")
+            .replace("ledger: { ", "ledger: { produces: [copies], ")
+    );
+    let project = project(&manifest);
+    binary::run(project.path(), &["generate"]).expect_code(0);
+    binary::run(project.path(), &["upgrade"]).expect_code(0);
+    binary::run(project.path(), &["generate", "--check"]).expect_code(0);
+    let upgraded = read(project.path());
+    for kept in ["compression: lz4, ", "inherit_headers: all, ", ", unknown_fields: drop"] {
+        assert_contains(&upgraded, &[kept]);
+        write(project.path(), "topology.yaml", &upgraded.replace(kept, ""));
+        binary::run(project.path(), &["generate", "--check"]).expect_code(1);
     }
 }
 

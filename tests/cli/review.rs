@@ -308,3 +308,29 @@ fn a_plan_warns_that_strimzi_deletes_the_acls_that_it_creates() {
     project::edit(&team.folder().join("topology.yaml"), "registry: none", "registry: none, profile: strimzi");
     team.expect(&["plan"], 0, &["User Operator deletes ACLs"]);
 }
+
+#[test]
+fn keys_move_with_their_partitioner_and_with_the_schema_of_a_stock_serializer() {
+    let moves = |before: (&str, &str), after: (&str, &str), doc: &str| {
+        let manifest = |(topic, producer): (&str, &str)| {
+            format!(
+                "topology: desk\nversion: 1\nschemas: {{ id: id.avsc }}\n\
+                 topics: {{ notes: {{ key: id, value: string{topic} }} }}\n\
+                 producers: {{ web: {{ topics: [notes], external: true{producer} }} }}\n"
+            )
+        };
+        let schema = |doc: &str| format!(r#"{{"type": "record", "name": "Id", "doc": "{doc}", "fields": []}}"#);
+        let project = folder(&[("topology.yaml", &manifest(before)), ("id.avsc", &schema("An id."))]);
+        commit_all(project.path());
+        write(project.path(), "topology.yaml", &manifest(after));
+        write(project.path(), "id.avsc", &schema(doc));
+        codes(project.path()).contains(&"topic::encoding-changed".to_owned())
+    };
+    let (stock, generated) = ("", ", language: python");
+    let (pinned, crc32) = (", key_version: 1", ", partitioner: crc32");
+    assert!(moves((pinned, stock), (pinned, stock), "Another text."));
+    assert!(!moves((pinned, generated), (pinned, generated), "Another text."));
+    assert!(moves((crc32, stock), ("", stock), "An id."));
+    assert!(moves(("", generated), (crc32, generated), "An id."));
+    assert!(!moves(("", stock), (crc32, generated), "An id."));
+}

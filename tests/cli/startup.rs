@@ -49,7 +49,7 @@ consumers:
     let output = second.expect_code(0).stderr;
     assert!(output.contains("Restarted reader\n"), "{output}");
     let output = dlq.expect_code(2).stderr;
-    assert!(output.contains("`command`") && !output.contains("on_error"), "{output}");
+    assert!(output.contains("has no dead-letter queue") && output.contains("on_error"), "{output}");
     assert!(!down.expect_code(0).stderr.contains("preserved"));
 }
 

@@ -368,10 +368,11 @@ fn a_change_of_key_bytes_is_a_warning_whoever_reads_the_topic() {
     assert!(warns("key: string", USER));
     assert!(warns("key: user, subject_name_strategy: { key: record }", USER));
     assert!(!warns("key: bytes", USER));
-    assert!(!warns("key: user, key_version: 1", &documented));
+    // No generated service writes the topic, and other clients ignore `key_version`.
+    assert!(warns("key: user, key_version: 1", &documented));
     commit_all(project.path());
     assert!(warns("key: user, key_version: 2", &documented));
-    assert!(!warns("key: user, key_version: 1", USER));
+    assert!(!warns("key: user, key_version: 1", &documented));
 }
 
 #[test]

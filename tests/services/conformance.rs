@@ -16,6 +16,7 @@ mod distance;
 mod failures;
 mod flushes;
 mod metrics;
+mod neighbours;
 mod offsets;
 mod outages;
 mod prefetching;
@@ -47,6 +48,7 @@ const SCENARIOS: &[Scenario] = scenarios! {
     failures::failures_are_retried_dead_lettered_and_counted,
     failures::stops_name_their_record_and_a_remedy_that_works,
     flushes::flushes_fail_for_every_caller_whose_record_is_lost,
+    neighbours::neighbours_notice_nothing_in_a_rolling_deployment,
     offsets::gaps_are_reported_and_an_emptied_partition_has_none,
     offsets::groups_of_other_clients_are_taken_over,
     offsets::markers_and_aborted_records_are_no_gap,

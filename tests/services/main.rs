@@ -63,6 +63,7 @@ mod released_libraries;
 mod released_paths;
 mod remedies;
 mod replays;
+mod routing;
 #[cfg(feature = "tls")]
 mod scram;
 #[cfg(feature = "tls")]
@@ -407,6 +408,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_oversized_dead_letter_loses_only_its_value,
     }
     released_paths as "released_paths::" { the_earlier_timer_methods_still_set_and_cancel_the_timer }
+    routing as "routing::" {
+        routed_records_keep_their_null_keys_and_unknown_fields,
+        state_follows_the_keys_of_librdkafka_to_added_partitions,
+    }
     remedies as "remedies::" {
         a_longer_window_needs_no_confirmation_if_no_result_has_its_records,
         new_rows_after_a_compaction_need_no_confirmation,

@@ -135,7 +135,8 @@ pub(crate) struct ProduceArgs {
     /// Name of the topic.
     pub(crate) topic: String,
     /// Record values as JSON, or as plain text for a string topic. Default: one value per line of stdin, or a JSON
-    /// array. All values are validated before the first is produced.
+    /// array. All values are validated before the first is produced. In a topic with several types, `{"Deposit": {...}}`
+    /// names one.
     #[arg(value_name = "VALUE", allow_negative_numbers = true)]
     pub(crate) values: Vec<String>,
     /// Read the values from a file: one per line, or a JSON array.

@@ -23,8 +23,12 @@ pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>)
         let item = format!("topic `{}`", topic.name);
         for side in [Side::Key, Side::Value] {
             if is_bound || matches!(topic.payload(side).value, Payload::OneOf(_)) {
-                let tombstone = if is_bound && side == Side::Value && topic.tombstones { " or tombstone" } else { "" };
-                let shape = payload(topology, topic, side, types) + tombstone;
+                let null = match side {
+                    Side::Key if is_bound && topic.has_null_keys() => " or null",
+                    Side::Value if is_bound && topic.tombstones => " or tombstone",
+                    _ => "",
+                };
+                let shape = payload(topology, topic, side, types) + null;
                 surface.add(PACKAGE, item.clone(), "");
                 surface.add(&item, format!("the {} of {item}", side.as_str()), &shape);
             }

@@ -57,7 +57,7 @@ impl<'t> Description<'t> {
             proto_files: protobuf.all,
             topics: topology.topics.iter().map(|topic| Binding::new(topology, topic, &schemas)).collect(),
             schemas,
-            services: topology.package_services(language).map(Service::new).collect(),
+            services: topology.package_services(language).map(|service| Service::new(topology, service)).collect(),
         }
     }
 

@@ -159,7 +159,7 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, service: &Service, consum
     let imported = output.as_ref().map(|output| quote!(#output,));
     let methods = topics.iter().map(|topic| {
         let method = names.handler(*topic);
-        let key = names.owned(names.topology[*topic].key.value);
+        let key = names.topic_key(*topic);
         let value = names.topic_value(*topic);
         let log = quote!(tracing::info!(offset = message.offset, "{:?}", message.value););
         let (parameter, log) = match consumer.batch {
@@ -209,7 +209,7 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, service: &Service, consum
 /// A test that passes a sample record to the handler of a topic; `None` if that needs more than a line of code.
 fn consumer_test(names: &Names<'_>, library: &Ident, service: &Service, topic: TopicId) -> Option<TokenStream> {
     let node = &names.topology[topic];
-    if node.tombstones {
+    if node.tombstones || node.has_null_keys() {
         return None;
     }
     let examples = Examples::new(names);
@@ -364,6 +364,7 @@ fn send(names: &Names<'_>, topic: TopicId, outbox: Option<Database>) -> Option<T
     let examples = Examples::new(names);
     let key = match node.key.value {
         Payload::Nothing => TokenStream::new(),
+        _ if node.has_null_keys() => quote!(None,),
         payload => {
             let key = examples.argument(payload, "key")?;
             quote!(#key,)

@@ -6,7 +6,7 @@ use std::num::NonZeroU32;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::internal::ir::{Consumer, Reading, Service, TopicId};
+use topology::internal::ir::{Assignor, Consumer, InheritedHeaders, Reading, Service, TopicId};
 
 use super::names::Names;
 use super::parameter::Parameter;
@@ -57,6 +57,8 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         let records = record_limit(records);
         quote!(.concurrency(#records))
     });
+    let assignor = assignor(consumer);
+    let inherited_headers = inherited_headers(names, consumer);
     let order_doc = match consumer.concurrency {
         Some(records) => {
             format!(" Up to {records} records are handled concurrently; records with the same key stay in order.")
@@ -114,9 +116,29 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
                 #deadline
                 #concurrency
                 #batch_wait
+                #assignor
+                #inherited_headers
                 #(#routes)*
                 #(.sink(topics::#sinks))*
         }
+    }
+}
+
+fn assignor(consumer: &Consumer) -> Option<TokenStream> {
+    let variant = match consumer.assignor? {
+        Assignor::CooperativeSticky => return None,
+        Assignor::Range => quote!(Range),
+        Assignor::RoundRobin => quote!(RoundRobin),
+    };
+    Some(quote!(.assignor(topology_runtime::Assignor::#variant)))
+}
+
+fn inherited_headers(names: &Names<'_>, consumer: &Consumer) -> Option<TokenStream> {
+    match names.topology.inherited_headers(consumer) {
+        InheritedHeaders::Listed(listed) if !consumer.produces.is_empty() => {
+            Some(quote!(.inherit_headers(&[#(#listed),*])))
+        }
+        InheritedHeaders::Listed(_) | InheritedHeaders::All => None,
     }
 }
 
@@ -129,7 +151,7 @@ pub(super) fn record_limit(records: NonZeroU32) -> TokenStream {
 fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: Option<&Ident>) -> TokenStream {
     let node = &names.topology[topic];
     let method = names.handler(topic);
-    let key = names.owned(node.key.value);
+    let key = names.topic_key(topic);
     let value = names.topic_value(topic);
     let message = quote!(Message<#key, #value>);
     let (title, parameter) = match batch {
@@ -172,12 +194,12 @@ fn output_definition(names: &Names<'_>, service: &Service, consumer: &Consumer, 
     let sends = consumer.produces.iter().map(|topic| sends(names, topic.value));
     let delivery_doc = match consumer.batch {
         None => [
-            " Records are sent after the handler returns `Ok`, with the timestamp and headers of the input record.",
+            " Records are sent after the handler returns `Ok`, with the timestamp and inherited headers of the input record.",
             " The input offset is committed once the brokers have acknowledged all of them.",
         ],
         Some(_) => [
             " Records are sent after the handler returns `Ok`, and the batch is committed once all are acknowledged.",
-            " Call `follows` to give a record the timestamp and headers of one input record.",
+            " Call `follows` to give a record the timestamp and inherited headers of one input record.",
         ],
     };
     quote! {

@@ -79,6 +79,8 @@ pub(super) struct Flow<'a> {
     stages: &'a StageNames,
     properties: Vec<StageProperties>,
     gives: Vec<Gives>,
+    /// For each stage, whether its key is an `Option` that is only written to sinks.
+    pub(super) optional_keys: Vec<bool>,
     /// The context variables that the expressions of each stage use.
     contexts: Vec<RecordContext>,
     retractions: Retractions,
@@ -138,6 +140,7 @@ impl<'a> Flow<'a> {
             stages,
             properties,
             gives,
+            optional_keys: names.topology.optional_keys(processor),
             contexts,
             retractions,
             schedule,
@@ -318,8 +321,7 @@ impl Flow<'_> {
     /// A function that consumes the records of `stage` from a topic. It runs in the sub-topology that contains the
     /// stage `part`.
     fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], forward: &TokenStream) -> TokenStream {
-        let Stage { key, value, .. } = &self.processor.flow[stage];
-        let key = self.names.borrowed(*key);
+        let (key, Stage { value, .. }) = (self.key_type(StageId(stage)), &self.processor.flow[stage]);
         let tombstones = self.properties[stage].tombstones;
         let event = if tombstones {
             let value = self.names.owned(*value);
@@ -414,7 +416,7 @@ impl Flow<'_> {
 
     /// The function of stage `index` that receives the output of `from`.
     fn input_function(&self, name: &Ident, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
-        let key = self.names.borrowed(self.processor.stage(from).key);
+        let key = self.key_type(from);
         let (event_name, event) = if self.consumes_retractions(index) {
             let change = self.change_type(from.0);
             ("change", quote!(&#change))
@@ -422,6 +424,13 @@ impl Flow<'_> {
             ("event", self.event_type(from))
         };
         self.signature(&quote!(fn #name), doc, &key, (event_name, &event), index, &self.with_count(index, body))
+    }
+
+    /// The type of the keys that a stage emits.
+    fn key_type(&self, stage: StageId) -> TokenStream {
+        let key = self.processor.stage(stage).key;
+        let owned = self.names.owned(key);
+        if self.optional_keys[stage.0] { quote!(&Option<#owned>) } else { self.names.borrowed(key) }
     }
 
     /// The type of the events that a stage emits.

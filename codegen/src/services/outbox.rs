@@ -143,7 +143,7 @@ fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &T
     let node = &names.topology[topic];
     let text = &node.name;
     let constant = names.constant(topic);
-    let key = Parameter::new("key", names, node.key.value);
+    let key = Parameter::key(names, node);
     let value = Parameter::new("value", names, node.value.value);
     let about = about(node.doc.as_deref());
     let method = |verb: &str, what: &str, to: &TokenStream, value: &Parameter| {

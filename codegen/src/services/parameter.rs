@@ -66,7 +66,25 @@ impl Parameter {
 
     /// The parameter for the keys of a topic.
     pub(super) fn key(names: &Names<'_>, topic: &Topic) -> Self {
-        Self { format: names.key_format(topic.key.value), ..Self::new("key", names, topic.key.value) }
+        let (payload, format) = (topic.key.value, names.key_format(topic.key.value));
+        if !topic.has_null_keys() {
+            return Self { format, ..Self::new("key", names, payload) };
+        }
+        let (passed, owned) = (names.passed(payload), names.owned(payload));
+        let given = match payload {
+            Payload::Int | Payload::Long => quote!(key),
+            Payload::Bytes | Payload::String => quote!(key.map(ToOwned::to_owned)),
+            _ => quote!(key.cloned()),
+        };
+        Self {
+            declared: quote!(key: Option<#passed>,),
+            borrowed: quote!(key: Option<#passed>,),
+            is_borrowed: false,
+            sent: quote!(&#given),
+            queued: quote!(topology_runtime::producer::Payload::Given(#given)),
+            format: quote!(format::Nullable<#format>),
+            owned: quote!(Option<#owned>),
+        }
     }
 
     /// The parameter for the values of a topic.

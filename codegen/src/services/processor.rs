@@ -16,7 +16,10 @@ use super::{Module, decider, expressions, flow, preamble, settings};
 pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
     let (stages, processor) = (StageNames::new(processor), &processor.without_unused_keys());
     let flow = Flow::new(names, service, processor, &stages);
-    let expressions = expressions::module(names, service, processor, &stages).map(|file| (expressions::PATH, file));
+    // No expression uses a key that may be null.
+    let seen_by_expressions = processor.without_keys(&flow.optional_keys);
+    let expressions =
+        expressions::module(names, service, &seen_by_expressions, &stages).map(|file| (expressions::PATH, file));
     let state = flow::state::module(&flow, service).map(|file| ("src/state.rs", file));
     let aggregate = decider::module(names, service).map(|file| (decider::PATH, file));
     let others: Vec<Module> = expressions.into_iter().chain(state).chain(aggregate).collect();

@@ -50,7 +50,8 @@ fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, rout
     let (method, handler) = (names.handler(topic), preamble::service_type(&service.name));
     let (key, value) = (names.key_format(node.key.value), names.value_format(node));
     let value = if node.tombstones { quote!(format::Nullable<#value>) } else { value };
-    let (owned_key, owned_value) = (names.owned(node.key.value), names.topic_value(topic));
+    let key = if node.has_null_keys() { quote!(format::Nullable<#key>) } else { key };
+    let (owned_key, owned_value) = (names.topic_key(topic), names.topic_value(topic));
     let message = quote!(topology_runtime::Message<#owned_key, #owned_value>);
     let (implemented, name, message) = match consumer.batch {
         None => (quote!(Handler), quote!(message), message),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::internal::ir::{Payload, Service, Side, SubjectNameStrategy, Topic, TopicId};
+use topology::internal::ir::{Compression, Partitioner, Payload, Service, Side, SubjectNameStrategy, Topic, TopicId};
 
 use super::names::{Names, ident};
 use crate::internal::events::doc;
@@ -27,13 +27,20 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let doc = doc::of(topic.doc.as_deref(), &format!("The topic `{text}`."));
         let constant = names.constant(id);
         let key = names.key_format(topic.key.value);
+        // In a flow, the stages decide whether a key may be null.
+        let key =
+            if topic.has_null_keys() && service.processor().is_none() { quote!(format::Nullable<#key>) } else { key };
         let value = names.value_format(topic);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
         let version = key_version(topic);
         let nulls = nulls(names, service, id);
         let limit = max_message_bytes(topic);
-        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #version #nulls #limit;)
+        let writing = compression(names, topic).filter(|_| service.writes().any(|it| it.value == id));
+        let partitioner = partitioner(topic);
+        let headers = headers(names, topic);
+        let calls = quote!(#(#subjects)* #version #nulls #limit #headers #partitioner #writing);
+        quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #calls;)
     });
     parse_quote! {
         #![doc = #title]
@@ -51,6 +58,44 @@ fn nulls(names: &Names<'_>, service: &Service, topic: TopicId) -> TokenStream {
     let key = topology.null_key_encoding(service, topic).map(|null| Literal::byte_string(&null)).into_iter();
     let value = topology.null_encoding(topology[topic].value.value).map(|null| Literal::byte_string(&null)).into_iter();
     quote!(#(.with_null_key(#key))* #(.with_null_value(#value))*)
+}
+
+/// Passes the constant headers of each schema, in the order of its contracts.
+fn headers(names: &Names<'_>, topic: &Topic) -> Option<TokenStream> {
+    let schemas = match topic.value.value {
+        _ if topic.headers.is_empty() => return None,
+        Payload::OneOf(choice) => {
+            alternatives(names.topology, &names.catalog, choice).iter().map(|it| Some(it.schema)).collect()
+        }
+        Payload::Schema(schema) => vec![Some(schema)],
+        _ => vec![None],
+    };
+    let lists = schemas.into_iter().map(|schema| {
+        let pairs =
+            names.topology.constant_headers(topic, schema).into_iter().map(|(name, text)| quote!((#name, #text)));
+        quote!(&[#(#pairs),*])
+    });
+    Some(quote!(.with_headers(&[#(#lists),*])))
+}
+
+/// Passes the partitioner, unless it is the runtime's default. A reader needs it to place the state of a key.
+fn partitioner(topic: &Topic) -> Option<TokenStream> {
+    match topic.partitioner() {
+        Partitioner::Murmur2 => None,
+        Partitioner::Crc32 => Some(quote!(.with_partitioner(topology_runtime::topic::Partitioner::Crc32))),
+    }
+}
+
+/// Passes the codec, unless it is the runtime's default.
+fn compression(names: &Names<'_>, topic: &Topic) -> Option<TokenStream> {
+    let codec = match names.topology.compression(topic) {
+        Compression::Lz4 => return None,
+        Compression::None => quote!(None),
+        Compression::Gzip => quote!(Gzip),
+        Compression::Snappy => quote!(Snappy),
+        Compression::Zstd => quote!(Zstd),
+    };
+    Some(quote!(.with_compression(topology_runtime::topic::Compression::#codec)))
 }
 
 /// Passes the topic's `key_version`, if the manifest sets it.

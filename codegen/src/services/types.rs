@@ -57,7 +57,11 @@ impl Names<'_> {
             return self.format(topic.value.value);
         }
         let record = self.owned(topic.value.value);
-        quote!(format::PlainJson<#record>)
+        match self.topology.plain_message(topic) {
+            Some(_) => quote!(format::PlainProtobuf<#record>),
+            None if self.topology.type_header(topic).is_some() => quote!(format::PlainOneOf<#record>),
+            None => quote!(format::PlainJson<#record>),
+        }
     }
 
     /// The type of a payload in a message.
@@ -71,6 +75,13 @@ impl Names<'_> {
             Payload::Schema(schema) => self.schema(schema),
             Payload::OneOf(choice) => self.catalog.choice(choice).map_or_else(unsupported, path),
         }
+    }
+
+    /// The type of a topic's keys in a message: an `Option` where a key may be null.
+    pub(crate) fn topic_key(&self, topic: TopicId) -> TokenStream {
+        let topic = &self.topology[topic];
+        let key = self.owned(topic.key.value);
+        if topic.has_null_keys() { quote!(Option<#key>) } else { key }
     }
 
     /// The type of a topic's values in a message: an `Option` where a value may be null.

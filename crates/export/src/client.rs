@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use topology::internal::ir::{
-    Environment, Guarantee, SecurityProtocol, Service, Side, Start, SubjectNameStrategy, Topic, TopicId, Topology,
+    Assignor, Consumer, Environment, FailureRole, Guarantee, Partitioner, Payload, Reading, SecurityProtocol, Service,
+    ServiceKind, Side, Start, SubjectNameStrategy, Topic, TopicId, Topology,
 };
 use topology::source::Spanned;
 
@@ -56,9 +57,18 @@ pub enum Role {
 /// Whether a service needs a client of this kind.
 pub fn needs_client(role: Role, service: &Service) -> bool {
     match role {
-        Role::Producer => service.writes().next().is_some(),
+        Role::Producer => service.writes().next().is_some() || !own_failure_topics(service).is_empty(),
         Role::Consumer => service.reading().is_some(),
     }
+}
+
+/// The dead-letter topic and the retry topic of a service that handles its failures without generated code, each with
+/// the name of its variable.
+fn own_failure_topics(service: &Service) -> Vec<(&'static str, String)> {
+    let topics =
+        service.reading().filter(|_| !service.has_generated_code()).map(Reading::failure_names).unwrap_or_default();
+    let variable = |role| if role == FailureRole::DeadLetters { "DEAD_LETTER_TOPIC" } else { "RETRY_TOPIC" };
+    topics.into_iter().map(|(name, role)| (variable(role), name.to_string())).collect()
 }
 
 /// The variables that pass the group id, the topics and the librdkafka properties to a service without generated code.
@@ -68,12 +78,13 @@ pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String,
     if let Some(group) = service.group() {
         variables.push(("GROUP_ID", group.to_string()));
         variables.push(("INPUT_TOPICS", topic_names(topology, service.reads()).join(",")));
-        variables.push(("CONSUMER_CONFIG", config(consumer(service))));
+        variables.push(("CONSUMER_CONFIG", config(consumer(service, Assignor::as_str))));
     }
     if needs_client(Role::Producer, service) {
         variables.push(("OUTPUT_TOPICS", topic_names(topology, service.writes()).join(",")));
         variables.push(("PRODUCER_CONFIG", config(librdkafka_producer(topology, service))));
     }
+    variables.extend(own_failure_topics(service));
     variables.extend(transactional_id_prefix(service).map(|prefix| ("TRANSACTIONAL_ID_PREFIX", prefix)));
     variables.into_iter().map(|(name, value)| (format!("TOPOLOGY_{name}"), value)).collect()
 }
@@ -90,12 +101,13 @@ impl ClientSettings<'_> {
             config["auto.register.schemas"] = false.into();
             config
         });
-        let (secrets, notes) = ([cluster.secrets, registry.secrets].concat(), [cluster.notes, registry.notes].concat());
+        let secrets = [cluster.secrets, registry.secrets].concat();
+        let notes = [cluster.notes, registry.notes, self.librdkafka_partitioner_notes()].concat();
         let document = json!({
             "format_version": 1,
             "service": self.service.name,
             "environment": self.environment.name.as_str(),
-            "consumer": client(Role::Consumer, consumer(self.service)),
+            "consumer": client(Role::Consumer, consumer(self.service, Assignor::as_str)),
             "producer": client(Role::Producer, librdkafka_producer(self.topology, self.service)),
             "transactional_id_prefix": transactional_id_prefix(self.service),
             "schema_registry": schema_registry,
@@ -132,6 +144,21 @@ impl ClientSettings<'_> {
         ids.into_iter().map(|id| &self.topology[id])
     }
 
+    /// The output topics with `partitioner: crc32`, if the settings are for a producer.
+    fn crc32_outputs(&self) -> Vec<&str> {
+        let written = self.service.writes().filter(|_| self.has(Role::Producer));
+        topic_names(self.topology, written.filter(|id| self.topology[id.value].partitioner() == Partitioner::Crc32))
+    }
+
+    /// Names the output topics for which the property `partitioner` is wrong.
+    fn librdkafka_partitioner_notes(&self) -> Vec<String> {
+        if partitioner(self.topology, self.service) == Partitioner::Crc32 {
+            return Vec::new();
+        }
+        let note = |topic| format!("Write {topic} with a second producer that has partitioner=consistent_random.");
+        self.crc32_outputs().into_iter().map(note).collect()
+    }
+
     /// The subjects that a client's serializer needs. Plain JSON has none.
     fn subjects(&self, topic: &Topic, side: Side) -> BTreeSet<String> {
         let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
@@ -149,23 +176,47 @@ impl ClientSettings<'_> {
     }
 }
 
-/// The consumer properties, whose names are the same in librdkafka and Java. Empty for a producer.
-fn consumer(service: &Service) -> Vec<Property> {
+/// The consumer properties, which differ between librdkafka and Java only in the name of the assignor. Empty for a
+/// producer.
+fn consumer(service: &Service, name_of: fn(Assignor) -> &'static str) -> Vec<Property> {
     let Some(reading) = service.reading() else { return Vec::new() };
-    owned(&[
+    let mut properties = owned(&[
         ("group.id", reading.group.as_str()),
         ("auto.offset.reset", if reading.start == Start::Latest { "latest" } else { "earliest" }),
         ("isolation.level", "read_committed"),
         // An automatic commit can include records that are not processed yet.
         ("enable.auto.commit", "false"),
         ("allow.auto.create.topics", "false"),
-    ])
+    ]);
+    if let ServiceKind::Consumer(Consumer { assignor: Some(assignor), .. }) = service.kind {
+        properties.push(("partition.assignment.strategy", name_of(assignor).to_owned()));
+    }
+    properties
 }
 
 fn librdkafka_producer(topology: &Topology, service: &Service) -> Vec<Property> {
-    let mut properties = owned(&[("partitioner", "murmur2_random"), ("enable.idempotence", "true"), ("acks", "all")]);
+    let partitioner = partitioner(topology, service).librdkafka();
+    let mut properties = owned(&[("partitioner", partitioner), ("enable.idempotence", "true"), ("acks", "all")]);
+    properties.extend(compression(topology, service));
     properties.extend(largest_record(topology, service).map(|bytes| ("message.max.bytes", bytes.to_string())));
     properties
+}
+
+/// The partitioner of all output topics that have keys, or murmur2 if they differ.
+fn partitioner(topology: &Topology, service: &Service) -> Partitioner {
+    let keyed = service.writes().map(|id| &topology[id.value]).filter(|topic| topic.key.value != Payload::Nothing);
+    common(keyed.map(Topic::partitioner)).unwrap_or_default()
+}
+
+/// The codec that all output topics declare. Without this property, clients do not compress.
+fn compression(topology: &Topology, service: &Service) -> Option<Property> {
+    let codec = common(service.writes().map(|id| topology[id.value].compression))??;
+    Some(("compression.type", codec.as_str().to_owned()))
+}
+
+/// The first value, if all are equal.
+fn common<T: PartialEq>(mut values: impl Iterator<Item = T>) -> Option<T> {
+    values.next().filter(|first| values.all(|other| other == *first))
 }
 
 /// The largest `max.message.bytes` of the output topics, if it exceeds the clients' default limit.

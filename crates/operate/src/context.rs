@@ -7,7 +7,8 @@ mod group;
 mod replayable;
 pub(crate) mod schemas;
 pub(crate) mod key_subject;
-mod decoded;
+pub(crate) mod key_placement;
+pub(crate) mod decoded;
 pub(crate) mod json_key;
 mod encoders;
 

@@ -16,7 +16,7 @@ use records::{Partitions, Place, Record, timestamp};
 use schema::internal::CollectMap as _;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use topology::internal::ir::{Connector, Service};
+use topology::internal::ir::{Connector, Then};
 
 use crate::failure::Failure;
 use crate::operations::context::{ClusterContext, Decoded, Owner};
@@ -25,8 +25,6 @@ use crate::{interrupt, log};
 pub use self::replay::{DlqReplay, DlqReplayOptions};
 
 const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
-const OWN_HANDLING_HELP: &str = "without `language`, a service with `command` or `external` handles failed records in \
-                                 its own code; if it writes them to a topic, read that with `topology topic tail`";
 
 /// The dead-letter topic of a consumer group, up to the log end at the time it was opened.
 #[derive(Debug)]
@@ -87,27 +85,18 @@ impl<'c> DeadLetterQueue<'c> {
             return Self::find(context, owner)?.ok_or_else(|| sink::no_queue(topology, sink));
         }
         let topic = owner.dead_letter_topic();
-        let is_generated = context.service_of(&owner).is_none_or(Service::has_generated_code);
+        let reading = context.service_of(&owner).and_then(|service| service.reading());
+        let is_declared = reading.is_some_and(|reading| reading.on_error.then == Then::DeadLetter);
         Self::find(context, owner)?.ok_or_else(|| {
-            if !is_generated {
-                return Failure::usage(format!(
-                    "`{name}` has no dead-letter queue, because it is not a generated service"
-                ))
-                .help(OWN_HANDLING_HELP);
-            }
             Failure::usage(format!("`{name}` has no dead-letter queue: topic `{topic}` does not exist"))
-                .help(ENABLE_HELP)
+                .help(if is_declared { "run `topology apply` to create it" } else { ENABLE_HELP })
         })
     }
 
     /// Opens the queues of all services, and fails if there is none.
     pub fn open_all(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
         let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
-        let owners = context.owners();
-        let services: Vec<&Service> = owners.iter().filter_map(|owner| context.service_of(owner)).collect();
-        let can_enable = services.is_empty() || services.into_iter().any(Service::has_generated_code);
-        let help = if can_enable { ENABLE_HELP } else { OWN_HANDLING_HELP };
-        queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(help))
+        queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(ENABLE_HELP))
     }
 
     pub(crate) fn existing(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {

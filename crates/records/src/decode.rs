@@ -105,7 +105,7 @@ pub struct RecordTypes<'a> {
     pub requires_key: bool,
     /// Whether a null value is an error.
     pub requires_value: bool,
-    /// Whether the value is JSON without a schema id.
+    /// Whether the value has a schema, but no schema id.
     pub is_unframed: bool,
 }
 
@@ -116,6 +116,9 @@ pub struct Decoder<S> {
     deserializers: Deserializers,
     /// The topics whose keys are JSON without a schema id.
     unframed_keys: BTreeSet<String>,
+    /// The topics whose values are Protobuf without a schema id: the position of the schema in `cache`, and the message
+    /// indexes.
+    unframed_messages: BTreeMap<String, (usize, Vec<u8>)>,
     cache: SchemaCache,
     /// The schema ids of the value subject and of the key subject of each topic.
     subjects: BTreeMap<String, [Option<SubjectIds>; 2]>,
@@ -141,6 +144,7 @@ impl<S: Schemas> Decoder<S> {
             schemas,
             deserializers: Deserializers::default(),
             unframed_keys: BTreeSet::new(),
+            unframed_messages: BTreeMap::new(),
             cache: SchemaCache::default(),
             subjects: BTreeMap::new(),
             misses: 0,
@@ -157,6 +161,27 @@ impl<S: Schemas> Decoder<S> {
     #[doc(hidden)]
     pub fn with_unframed_keys(self, unframed_keys: BTreeSet<String>) -> Self {
         Self { unframed_keys, ..self }
+    }
+
+    /// Reads the values of a topic that have no schema id as this Protobuf message.
+    #[doc(hidden)]
+    pub fn declare_message(&mut self, topic: &str, document: &Document, message: &str) {
+        let Document::Protobuf(file) = document else { return };
+        let position = self.cache.entries.len();
+        self.cache.entries.push(Ok((0, Schema::of(document.clone()))));
+        self.unframed_messages.insert(topic.to_owned(), (position, protobuf::indexes_of(file, message)));
+    }
+
+    /// Whether the values of a topic are read as a [declared message](Self::declare_message).
+    #[doc(hidden)]
+    pub fn has_declared_message(&self, topic: &str) -> bool {
+        self.unframed_messages.contains_key(topic)
+    }
+
+    /// Deserializes a value of a topic without framing.
+    #[doc(hidden)]
+    pub fn read_unframed_value(&self, topic: &str, bytes: Option<&[u8]>) -> Part {
+        bytes.map_or(Part::Null, |bytes| self.content(&self.unframed_reading(topic, bytes), Some(bytes)).part())
     }
 
     /// Whether the keys of a topic are read as JSON without a schema id.

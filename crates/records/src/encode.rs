@@ -27,7 +27,7 @@ pub struct Encoder {
 enum Serializer {
     Plain(Payload),
     Avro { id: u32, codec: JsonCodec },
-    Protobuf { id: u32, document: protobuf_schema::Document, message: String },
+    Protobuf { id: Option<u32>, document: protobuf_schema::Document, message: String },
     Json { id: Option<u32>, document: json::Document, validator: SchemaValidator, has_logical_types: bool },
 }
 
@@ -48,7 +48,7 @@ impl Encoder {
             Document::Avro(document) => Serializer::Avro { id, codec: avro::codec(&document) },
             Document::Protobuf(document) => {
                 let message = message.or_else(|| document.record_name()).unwrap_or_default();
-                Serializer::Protobuf { id, document, message }
+                Serializer::Protobuf { id: Some(id), document, message }
             }
             Document::Json(document) => {
                 let source = document.source();
@@ -65,10 +65,10 @@ impl Encoder {
         Ok(Self { serializer })
     }
 
-    /// The same serializer for plain JSON, without the magic byte and the schema id. Other formats are not affected.
+    /// The same serializer for plain JSON or Protobuf, without the schema id. Other formats are not affected.
     #[must_use]
     pub fn without_framing(mut self) -> Self {
-        if let Serializer::Json { id, .. } = &mut self.serializer {
+        if let Serializer::Json { id, .. } | Serializer::Protobuf { id, .. } = &mut self.serializer {
             *id = None;
         }
         self
@@ -125,13 +125,15 @@ impl Encoder {
     pub fn write_key(&self, key: &Value) -> Result<Vec<u8>, ValidationError> {
         let (schema, payload) = match &self.serializer {
             Serializer::Avro { id, codec } => (*id, avro::write_key(codec, key)?),
-            Serializer::Protobuf { id, document, message } => (*id, protobuf::write_key(document, message, key)?),
+            Serializer::Protobuf { id: Some(id), document, message } => {
+                (*id, protobuf::write_key(document, message, key)?)
+            }
             Serializer::Json { id: None, .. } => {
                 let mut bytes = self.write(key)?;
                 codec::internal::escape_like_connect(&mut bytes, 0);
                 return Ok(bytes);
             }
-            Serializer::Plain(_) | Serializer::Json { .. } => return self.write(key),
+            Serializer::Plain(_) | Serializer::Json { .. } | Serializer::Protobuf { .. } => return self.write(key),
         };
         Ok(Frame { schema, payload: &payload }.bytes())
     }
@@ -145,7 +147,11 @@ impl Encoder {
         let (schema, payload) = match &self.serializer {
             Serializer::Plain(payload) => return plain::write(*payload, value),
             Serializer::Avro { id, codec } => (*id, avro::write(codec, value)?),
-            Serializer::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
+            Serializer::Protobuf { id, document, message } => {
+                let (indexes, body) = protobuf::write(document, message, value)?;
+                let Some(id) = id else { return Ok(body) };
+                (*id, [indexes, body].concat())
+            }
             Serializer::Json { id, validator, .. } => {
                 validator.check(value)?;
                 let payload = value.to_string().into_bytes();

@@ -80,4 +80,5 @@ pub mod internal {
     pub use crate::partitioner::crc32_partition_of;
     pub use crate::protobuf::message_name;
     pub use crate::schema_header::{SchemaHeader, SchemaId};
+    pub use crate::write::writer_with;
 }

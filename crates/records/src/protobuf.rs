@@ -78,13 +78,13 @@ pub fn message_name(document: &schema::Document, payload: &[u8]) -> Option<Strin
     Some(message_of(document, payload)?.full_name().to_owned())
 }
 
-/// Encodes a JSON value as the message indexes, followed by the message.
-pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
+/// Encodes a JSON value as the message indexes and the message.
+pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<(Vec<u8>, Vec<u8>), ValidationError> {
     let (indexes, message) = parse(document, message, value)?;
-    Ok([indexes, prost_reflect::prost::Message::encode_to_vec(&message)].concat())
+    Ok((indexes, prost_reflect::prost::Message::encode_to_vec(&message)))
 }
 
-/// Like [`write()`], with the bytes that generated types write.
+/// Encodes a key as the message indexes, followed by the bytes that generated types write.
 pub(crate) fn write_key(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
     let (indexes, message) = parse(document, message, value)?;
     Ok([indexes, canonical::encode(&message)?].concat())
@@ -140,6 +140,13 @@ fn mismatch(path: &Path, value: &Value, error: &serde_json::Error) -> Validation
 
 pub(crate) fn sample(document: &Document, message: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
     find_message(document, message).map(|(descriptor, _)| sample_message(&descriptor, rng, 0))
+}
+
+/// The encoded message indexes of a message.
+pub(crate) fn indexes_of(document: &Document, message: &str) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    write_indexes(&document.message_indexes(message).unwrap_or_default(), &mut bytes);
+    bytes
 }
 
 fn find_message(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i32>), ValidationError> {

@@ -48,12 +48,21 @@ impl std::fmt::Debug for Writer {
     }
 }
 
+/// Connects a writer with these librdkafka properties. A build without zstd writes uncompressed batches instead.
+#[doc(hidden)]
+pub fn writer_with(cluster: &Cluster, properties: &[(&str, &str)]) -> Result<Writer, Error> {
+    let (mut config, errors) = (cluster.producer_config(), ErrorCollector::default());
+    for (name, value) in properties.iter().filter(|(_, value)| cfg!(feature = "zstd") || *value != "zstd") {
+        config.set(*name, *value);
+    }
+    let producer = config.create_with_context(errors.clone());
+    Ok(Writer { producer: producer.map_err(|error| errors.error("accept the client settings", error))?, errors })
+}
+
 impl Writer {
     /// Connects to a cluster.
     pub fn connect(cluster: &Cluster) -> Result<Self, Error> {
-        let errors = ErrorCollector::default();
-        let producer = cluster.producer_config().create_with_context(errors.clone());
-        Ok(Self { producer: producer.map_err(|error| errors.error("accept the client settings", error))?, errors })
+        writer_with(cluster, &[])
     }
 
     /// Produces records in order, and calls `on_delivery` with the location of each in the same order.

@@ -255,7 +255,7 @@ pub const MANIFEST: Shape = Shape {
             "The level of each lint code in all files: `allow`, `warn` or `deny`.",
         ),
         ENVIRONMENTS,
-        key("defaults", Type::Mapping(&topic::DEFAULTS), "Default settings for the topics of all files."),
+        key("defaults", Type::Mapping(&topic::DEFAULTS), "Default settings for the topics and services of all files."),
         SCHEMAS,
         TOPICS,
         PRODUCERS,

@@ -34,6 +34,9 @@ mod source_model;
 mod sink;
 mod language;
 mod hosting;
+mod wire;
+mod unknown_fields;
+mod headers;
 mod package;
 mod version;
 mod setting;
@@ -104,6 +107,8 @@ pub(crate) use expressions::mapped;
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
+pub use headers::ConstantHeader;
+pub(crate) use headers::HeaderValue;
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
 pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
 pub use language::Language;
@@ -138,9 +143,12 @@ pub use test::{
 };
 pub use time_zone::TimeZone;
 pub use traffic::{Budget, Traffic};
+pub use unknown_fields::UnknownFields;
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
 pub use value_rule::{Property, ValueRule};
 pub(crate) use version::Version;
+pub(crate) use wire::ServiceDefaults;
+pub use wire::{Assignor, Compression, InheritedHeaders, Partitioner};
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 
 /// A whole event-driven system.
@@ -181,6 +189,8 @@ pub struct Topology {
     pub allowances: Vec<Allowance>,
     /// The lint levels.
     pub(crate) lints: Lints,
+    /// The defaults of generated services.
+    pub(crate) service_defaults: ServiceDefaults,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
     /// The declarations under `connectors`; see [`Topology::connectors`].
@@ -301,6 +311,14 @@ pub struct Topic {
     pub unframed_keys: Option<Location>,
     /// The registered version of the key subject whose id its keys are written with, if declared.
     pub key_version: Option<Spanned<NonZeroU32>>,
+    /// The location of `null_keys: true`; see [`Topic::has_null_keys`].
+    pub null_keys: Option<Location>,
+    /// The headers of all its values; see [`Topology::constant_headers`].
+    pub headers: Vec<ConstantHeader>,
+    /// The partitioner of its keys, if declared.
+    pub partitioner: Option<Spanned<Partitioner>>,
+    /// The codec of its producers, if declared; see [`Topology::compression`].
+    pub compression: Option<Compression>,
     /// The location of `validate: true`, which makes brokers reject records that do not match the schema.
     pub validate: Option<Location>,
     /// Whether it is protected from deletion, even after it is removed from the manifest. Default: false.

@@ -25,6 +25,8 @@ mod time;
 mod ordering;
 mod sources;
 mod sinks;
+mod partitioners;
+mod headers;
 mod aggregates;
 mod joins;
 mod lookups;
@@ -111,6 +113,8 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     stages::check(topology, &mut findings);
     state::check(topology, &mut findings);
     sinks::check(topology, &mut findings);
+    partitioners::check(topology, &mut findings);
+    headers::check(topology, &mut findings);
     lookups::check(topology, &mut findings);
     rows::check(topology, &mut findings);
     updates::check(topology, &mut findings);
@@ -150,6 +154,8 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         ordering::RULES,
         sources::RULES,
         sinks::RULES,
+        partitioners::RULES,
+        headers::RULES,
         aggregates::RULES,
         joins::RULES,
         lookups::RULES,

@@ -13,6 +13,7 @@
 //! * [`version`]: the version of the manifest. No later step knows it.
 //! * [`allowance`]: `allow` entries; [`lints`]: lint levels.
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
+//! * [`service_defaults`]: the defaults of generated services.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
 //! * [`tables`]: the topics and schemas that the tables of a source imply.
@@ -41,6 +42,7 @@ mod tables;
 mod contract;
 mod topic;
 mod setting;
+mod service_defaults;
 mod workload;
 mod kubernetes;
 mod service;
@@ -83,6 +85,7 @@ use service::Services;
 
 use crate::findings::Findings;
 use crate::grammar::MANIFEST;
+use crate::grammar::topic::DEFAULTS;
 use crate::internal::ir::{Layers, Payload, Topology};
 use crate::name::TopologyName;
 use crate::source::{Sources, Spanned};
@@ -122,8 +125,11 @@ fn resolve_with(
     let (runtime, runtime_dependency) = package::runtime::resolve(&root, findings);
     let allowances =
         roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
-    let defaults = topic::defaults(root.get("defaults"), findings);
-    let internal_retention = internal::defaults(root.get("defaults"), findings);
+    let defaults =
+        root.get("defaults").and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
+    let service_defaults = service_defaults::resolve(defaults.as_ref(), version.value, findings);
+    let internal_retention = defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default();
+    let defaults = topic::defaults(defaults.as_ref(), findings);
     let connectors = roots.section("connectors", "connector", findings);
     let tables = tables::resolve(&connectors, project.sources, findings);
     let contracts = contract::resolve(&roots.section("schemas", "schema", findings), &tables, project, findings);
@@ -182,6 +188,7 @@ fn resolve_with(
         boundaries: Arc::new(boundaries),
         allowances,
         lints: lints::resolve(&root, &version, project.rules, findings),
+        service_defaults,
         services: services.list,
         connectors: connectors.list,
         layers: Arc::new(Layers {

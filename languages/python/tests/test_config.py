@@ -33,6 +33,19 @@ def test_clients_have_the_safe_properties() -> None:
     assert "session.timeout.ms" not in config(KAFKA_GROUP_PROTOCOL="consumer").consumer("g")
 
 
+def test_a_producer_obeys_its_topics() -> None:
+    crc32: Topic[str, str] = Topic("a", "string", "string", partitioner="crc32", compression="gzip")
+    plain: Topic[str, str] = Topic("b", "string", "string")
+    assert (
+        config().producer_for(crc32).items() >= {"partitioner": "consistent_random", "compression.type": "gzip"}.items()
+    )
+    assert config().producer_for(plain) == config().producer()
+    assert config().compression([crc32, plain]) == {"compression.type": "none"}
+    assert config(KAFKA_COMPRESSION_TYPE="zstd").producer_for(crc32)["compression.type"] == "zstd"
+    with pytest.raises(ValueError, match="differ in their partitioners"):
+        config().producer_for(crc32, plain)
+
+
 def test_all_problems_are_reported_at_once() -> None:
     wrong = {
         "BOOTSTRAP_SERVERS": "a b",

@@ -133,6 +133,14 @@ impl Growth {
             );
             return Err(error(message, &help));
         }
+        if self.inputs.windows(2).any(|pair| pair[0].partitioner != pair[1].partitioner) {
+            return Err(error(
+                format!(
+                    "`{first}` shares its tasks with a topic that has another partitioner, so their state cannot move"
+                ),
+                "add a stage `key_by: key` after each source with `partitioner: crc32`; nothing was changed",
+            ));
+        }
         for input in self.inputs.iter().filter(|input| !input.key.registered().is_empty()) {
             // Only internal topics can pin a schema id for partitioning, and only `look_up` fetches the pin.
             if processor.application.own_topics.contains(&input.topic) {

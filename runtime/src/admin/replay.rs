@@ -158,7 +158,11 @@ impl<'d> Replay<'d> {
         let table_lookups = processor.streams.table_lookups;
         let recovery = blocking(|| Recovery::new(layout, config, service.shutdown()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
-        let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
+        let placements = Placements::new(
+            processor.streams.topics.clone(),
+            &processor.application.inputs,
+            driver.partition_counts.clone(),
+        );
         let identities = Identities::new(&processor, driver)?;
         let offline_config = OfflineConfig { horizon: EventTimeLimit::ONE_DAY, ..OfflineConfig::TEST };
         let offline = processor.into_offline(Producer::in_memory, offline_config);

@@ -14,6 +14,8 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::statistics::Statistics;
 
+use crate::librdkafka::TopicConfig;
+use crate::schema::topic::Partitioner;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::backoff::Backoff;
 use crate::service::readiness::{Need, Readiness};
@@ -77,6 +79,15 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
         // As Java's delivery.timeout.ms; librdkafka's default is 5 minutes.
         .set("message.timeout.ms", "120000");
     overridden(config, service.settings())
+}
+
+/// The properties in which a topic differs from the producer that has `config`.
+pub(crate) fn topic_config(service: &Service, config: &ClientConfig, topic: &TopicSchemas) -> TopicConfig {
+    let crc32 = if config.get("partitioner") == Some("murmur2") { c"consistent" } else { c"consistent_random" };
+    let partitioner = (topic.partitioner == Partitioner::Crc32).then_some((c"partitioner", crc32));
+    let compression = topic.compression.filter(|_| !is_overridden(service, "compression.type"));
+    let compression = compression.map(|compression| (c"compression.codec", compression.codec()));
+    TopicConfig { name: topic.topic, properties: partitioner.into_iter().chain(compression).collect() }
 }
 
 /// The properties of a processor's producer, which waits out a broker outage of any length.

@@ -1,8 +1,8 @@
 //! The producer that handlers and services send records with.
 //!
 //! The client is idempotent: within one process a record is written once and in order per partition, even if
-//! connections fail. Keys are partitioned by murmur2, as in the Java client, so topics written by either client are
-//! co-partitioned.
+//! connections fail. Keys are partitioned by murmur2, as in the Java client, unless their topic has another
+//! partitioner.
 //!
 //! * `queueing`: the future that enqueues a record.
 //! * `delivery`: the result of sending a record.
@@ -60,8 +60,9 @@ use super::config::{self, TopicState};
 use crate::librdkafka::{Outgoing, Receipt, Refused};
 use crate::record::error::SendError;
 use crate::record::owned::OwnedRecord;
+use crate::schema::constant_headers::ConstantHeader;
 use crate::schema::format::{Format, Presence};
-use crate::schema::topic::Topic;
+use crate::schema::topic::{Partitioner, Topic};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{Service, ServiceError};
 use client::ProducerClient;
@@ -120,8 +121,7 @@ impl Producer {
         topics: &[TopicSchemas],
         service: &Service,
     ) -> Result<Self, ServiceError> {
-        let names: Vec<&'static str> = topics.iter().map(|schemas| schemas.topic).collect();
-        let client = ProducerClient::connect(config, &names, service)?;
+        let client = ProducerClient::connect(config, topics, service)?;
         let max_message_bytes =
             config.get("message.max.bytes").and_then(|bytes| bytes.parse().ok()).unwrap_or(usize::MAX);
         let is_transactional = config.get("transactional.id").is_some();
@@ -256,8 +256,9 @@ impl Producer {
         value: &V::Borrowed,
     ) -> Result<Delivery, SendError> {
         let mut bytes = Vec::with_capacity(ENCODING_CAPACITY);
-        let (number, key, value) = self.encode(topic, key, value, &mut bytes)?;
-        let record = Outgoing { topic: number, key: key.of(&bytes), value: value.of(&bytes), ..Outgoing::default() };
+        let (topic, key, encoded) = self.encode(topic, key, value, &mut bytes)?;
+        let headers = self.constant_headers::<V>(topic, value);
+        let record = Outgoing { topic, key: key.of(&bytes), value: encoded.of(&bytes), headers, ..Outgoing::default() };
         self.deliver(&record).await
     }
 
@@ -286,11 +287,32 @@ impl Producer {
         value: &V::Borrowed,
         out: &mut Vec<u8>,
     ) -> Result<(usize, Span, Span), SendError> {
+        self.encode_routed(topic, key, (value, None), out)
+    }
+
+    /// The headers that the topic with this index declares for a value.
+    #[inline]
+    pub(crate) fn constant_headers<V: Format>(&self, topic: usize, value: &V::Borrowed) -> &[ConstantHeader] {
+        self.shared.topics[topic].headers::<V>(value)
+    }
+
+    /// As [`encode`](Self::encode), for a value that may still have the bytes from which it was decoded.
+    #[inline]
+    pub(crate) fn encode_routed<K: Format, V: Format>(
+        &self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        (value, body): (&V::Borrowed, Option<&[u8]>),
+        out: &mut Vec<u8>,
+    ) -> Result<(usize, Span, Span), SendError> {
         let number = self.shared.topics.iter().position(|schemas| schemas.declared == topic.name());
         let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
         let schemas = &self.shared.topics[number];
         let key = Span::written(out, |out| K::encode(key, &schemas.key, out));
-        let value = Span::written(out, |out| V::encode(value, &schemas.value, out));
+        let value = Span::written(out, |out| match body {
+            Some(body) => V::encode_body(value, body, &schemas.value, out),
+            None => V::encode(value, &schemas.value, out),
+        });
         Ok((number, key, value))
     }
 
@@ -427,8 +449,8 @@ impl Producer {
     /// The partition that a record with this key is written to, in a cluster topic with `count` partitions.
     pub(crate) fn partition_of(&self, topic: &str, key: &[u8], count: i32) -> i32 {
         match self.shared.topics.iter().find(|schemas| schemas.topic == topic) {
-            Some(schemas) => schemas.partitioning.partition_among(key, count),
-            None => crate::librdkafka::partitions::partition_of(key, count),
+            Some(schemas) if schemas.partitioning.is_pinned() => schemas.partitioning.partition_among(key, count),
+            schemas => schemas.map_or(Partitioner::Murmur2, |it| it.partitioner).partition_of(key, count),
         }
     }
 

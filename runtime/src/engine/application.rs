@@ -24,8 +24,8 @@ use super::flow_check::{AddIdentities, FlowCheck};
 use super::flow_settings::FlowSettings;
 use super::group::{self, GroupHooks, Membership};
 use super::offset_metadata::MemberMetadata;
-use super::output::Output;
-use super::policy::{OnError, Start};
+use super::output::{HeaderInheritance, Output};
+use super::policy::{Assignor, OnError, Start};
 use super::savepoint::{SavepointExchange, follower};
 use super::transactions::{Sizing, Transactions};
 use crate::client::config;
@@ -48,6 +48,7 @@ pub(crate) struct TaskResources {
     pub(crate) deadline: Option<Duration>,
     /// How long a batch may wait for records. Zero without a cluster, where no more records would arrive.
     pub(crate) batch_wait: Duration,
+    pub(crate) inheritance: HeaderInheritance,
     pub(crate) metrics: Arc<Metrics>,
     /// The names of the stages whose records are counted.
     pub(crate) stages: &'static [&'static str],
@@ -64,6 +65,7 @@ impl TaskResources {
 
     pub(crate) fn output(&self) -> Output {
         let mut output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));
+        output.inheritance = self.inheritance;
         output.enrichment = Enrichment::new(&self.enrich_config);
         output.stage_context.global_tables.clone_from(&self.global_tables);
         output
@@ -124,6 +126,8 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) info: ServiceInfo,
     pub(crate) group: &'static str,
     pub(crate) start: Start,
+    pub(crate) assignor: Assignor,
+    pub(crate) inheritance: HeaderInheritance,
     pub(crate) on_error: OnError,
     pub(crate) failure_topics: FailureTopics,
     pub(crate) deadline: Option<Duration>,
@@ -164,6 +168,8 @@ impl<R: Clone> Application<R> {
             info,
             group: prefix::name(group),
             start: Start::default(),
+            assignor: Assignor::default(),
+            inheritance: HeaderInheritance::default(),
             on_error: OnError::default(),
             failure_topics: FailureTopics::default(),
             deadline: None,
@@ -277,6 +283,7 @@ impl<R: Clone> Application<R> {
         Ok(Membership {
             group: self.group,
             start: self.start,
+            assignor: self.assignor,
             on_error: self.on_error,
             // A transaction commits one offset of a partition, so no earlier record may still be in flight.
             concurrency: self.concurrency.filter(|_| !self.exactly_once),
@@ -297,6 +304,7 @@ impl<R: Clone> Application<R> {
             producer,
             deadline: self.deadline,
             batch_wait: Duration::ZERO,
+            inheritance: self.inheritance,
             metrics,
             stages: self.stages,
             enrich_config,

@@ -1,18 +1,21 @@
 //! The output of a handler or a flow for one input record.
 //!
 //! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`drops`], [`write`](mod@write),
-//! [`deferred`], [`held`] and [`refused`], and those of stateful stages in `streams::output`.
+//! [`headers`], [`original`], [`deferred`], [`held`] and [`refused`], and those of stateful stages in `streams::output`.
 
 mod combiner;
 mod command;
 pub(crate) mod deferred;
 mod drops;
 mod event_time;
+mod headers;
 mod held;
+mod original;
 mod refused;
 mod write;
 
 pub(crate) use combiner::Combinable;
+pub(crate) use headers::HeaderInheritance;
 pub(crate) use held::Group;
 
 use std::any::Any;
@@ -25,7 +28,6 @@ use crate::client::producer::{Producer, Span};
 use crate::librdkafka::Compaction;
 use crate::record::error::{HandlerError, SendError};
 use crate::record::headers::{STAMP, VERSION};
-use crate::record::message::Message;
 use crate::record::time::EventTimeLimit;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
@@ -34,7 +36,8 @@ use crate::service::stage_counts::StageCounts;
 /// Collects the output records of one input record.
 ///
 /// Nothing is sent until the handler returns `Ok`, so a failed handler produces no output. Output records inherit the
-/// timestamp and the headers of the input record, whose offset is committed once all of them are acknowledged.
+/// timestamp and [the headers](crate::Consumer::inherit_headers) of the input record, whose offset is committed once
+/// all of them are acknowledged.
 pub struct Output {
     producer: Option<Producer>,
     /// The timestamp of subsequent output, if it differs from the current record's.
@@ -43,6 +46,8 @@ pub struct Output {
     extracted_time: Option<i64>,
     pub(crate) horizon: EventTimeLimit,
     pub(crate) enrichment: Enrichment,
+    pub(crate) inheritance: HeaderInheritance,
+    original: original::OriginalValue,
     bytes: Vec<u8>,
     records: Vec<Staged>,
     stages: StageCounts,
@@ -72,6 +77,9 @@ pub struct Staged {
     partition: Option<i32>,
     timestamp: Option<i64>,
     headers: Vec<(String, Option<Vec<u8>>)>,
+    inheritance: HeaderInheritance,
+    /// The names of the headers that this record does not inherit.
+    removed_headers: Vec<String>,
     pub(crate) earlier: Compaction,
     /// The position in `Output::bytes` of the value of the record's [`STAMP`] header.
     stamp: Option<Range<usize>>,
@@ -80,21 +88,6 @@ pub struct Staged {
 }
 
 impl Staged {
-    /// Adds a header after those inherited from the input record.
-    pub fn header(&mut self, name: impl Into<String>, value: impl Into<Vec<u8>>) -> &mut Self {
-        self.headers.push((name.into(), Some(value.into())));
-        self
-    }
-
-    /// Copies the timestamp and the headers of an input message, including its trace context. Only batch handlers need
-    /// this method, because their output can derive from any message of the batch.
-    pub fn follows<K, V>(&mut self, message: &Message<K, V>) -> &mut Self {
-        let headers = message.headers.iter();
-        self.headers.extend(headers.map(|(name, value)| (name.to_owned(), value.map(<[u8]>::to_vec))));
-        self.timestamp = message.timestamp;
-        self
-    }
-
     /// Sets the timestamp, in milliseconds since the Unix epoch. Default: the timestamp of the input record.
     pub fn timestamp(&mut self, milliseconds: i64) -> &mut Self {
         self.timestamp = Some(milliseconds);
@@ -117,6 +110,8 @@ impl Output {
             extracted_time: None,
             horizon: EventTimeLimit::UNLIMITED,
             enrichment: Enrichment::default(),
+            inheritance: HeaderInheritance::default(),
+            original: original::OriginalValue::default(),
             bytes: Vec::new(),
             records: Vec::new(),
             stages: StageCounts::default(),
@@ -171,22 +166,28 @@ impl Output {
     ) -> Result<&mut Staged, HandlerError> {
         let undeclared = || SendError::UndeclaredTopic { topic: topic.name().to_owned() };
         let producer = self.producer.as_ref().ok_or_else(undeclared).map_err(HandlerError::reject)?;
-        let encoded = producer.encode(topic, key, value, &mut self.bytes);
-        let (topic, key, value) = encoded.map_err(HandlerError::reject)?;
+        let encoded = producer.encode_routed(topic, key, (value, self.original.routed()), &mut self.bytes);
+        let (topic, key, encoded) = encoded.map_err(HandlerError::reject)?;
         let header = |version: u64| vec![(VERSION.to_owned(), Some(version.to_string().into()))];
         let headers = self.command.version.map(header).unwrap_or_default();
         let staged = Staged {
             topic,
             key,
-            value,
+            value: encoded,
             partition: None,
             timestamp: self.time,
             headers,
+            inheritance: self.inheritance,
+            removed_headers: Vec::new(),
             earlier: Compaction::Keep,
             stamp: None,
             group: None,
         };
-        Ok(self.records.push_mut(staged))
+        let staged = self.records.push_mut(staged);
+        for (name, text) in producer.constant_headers::<V>(topic, value) {
+            staged.set_header(&String::from_utf8_lossy(name), text.unwrap_or_default());
+        }
+        Ok(staged)
     }
 
     /// Adds a header to the last output record.
@@ -228,6 +229,7 @@ impl Output {
     #[inline]
     pub(crate) fn clear(&mut self) {
         (self.time, self.extracted_time) = (None, None);
+        self.original.clear();
         self.bytes.clear();
         self.records.clear();
         self.drops.pending.clear();

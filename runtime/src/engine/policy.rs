@@ -1,6 +1,30 @@
-//! A consumer's start offset and error policy.
+//! A consumer's assignment strategy, start offset and error policy.
 
 use std::time::Duration;
+
+/// The partition assignment strategy of a consumer group. All its members must offer the same one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Assignor {
+    /// Partitions that stay with a member keep running through a rebalance.
+    #[default]
+    CooperativeSticky,
+    /// The first choice of librdkafka and of the Java client. A rebalance revokes all partitions.
+    Range,
+    /// The default of aiokafka. A rebalance revokes all partitions.
+    RoundRobin,
+}
+
+impl Assignor {
+    /// The value of `partition.assignment.strategy`.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::CooperativeSticky => "cooperative-sticky",
+            Self::Range => "range",
+            Self::RoundRobin => "roundrobin",
+        }
+    }
+}
 
 /// Where a group starts in a partition without a committed offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -191,9 +191,12 @@ impl<'a> RawRecord<'a> {
         })
     }
 
-    /// The key or the value with its schema id as a prefix, if the record has that id in a header.
+    /// The key or the value with its schema id or its type as a prefix, if the record has that in a header.
     #[inline]
     pub(crate) fn prefixed<F: Format>(&self, side: Side, schemas: &SideSchemas) -> Option<Vec<u8>> {
+        if F::HAS_TYPE_HEADER {
+            return Some(schemas.headers.with_type(self.value?, |name| self.header(name)));
+        }
         if F::CONTRACTS.is_empty() || self.lacks_headers() {
             return None;
         }

@@ -10,7 +10,7 @@ use rdkafka::error::KafkaError;
 use super::offsets::Offsets;
 use super::write::milliseconds;
 
-/// The partition that this runtime's producers and the Java producer choose for a key.
+/// The partition that the Java producer chooses for a key, as this runtime's producers do by default.
 pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
     let no_opaque = ptr::null_mut();
     // SAFETY: the call reads only the key.
@@ -22,6 +22,22 @@ pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
             count,
             no_opaque,
             no_opaque,
+        )
+    }
+}
+
+/// The partition that librdkafka's default partitioner chooses for a key.
+pub(crate) fn crc32_partition_of(key: &[u8], count: i32) -> i32 {
+    let unused = ptr::null_mut();
+    // SAFETY: the call reads only the key.
+    unsafe {
+        bindings::rd_kafka_msg_partitioner_consistent(
+            ptr::null(),
+            key.as_ptr().cast(),
+            key.len(),
+            count,
+            unused,
+            unused,
         )
     }
 }

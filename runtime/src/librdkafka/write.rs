@@ -3,14 +3,13 @@
 //! The Rust client allocates the topic name as a C string for each record, and updates a reference count for each
 //! acknowledgement. Here a topic is looked up once, and the reports of a whole batch arrive in one call.
 
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 use std::fmt;
-use std::ptr;
 use std::ptr::NonNull;
 use std::time::{Duration, Instant};
 
 use auth::kafka::{ClientConfig, RawProducer};
-use rdkafka::bindings::{self, rd_kafka_topic_t};
+use rdkafka::bindings::{self, rd_kafka_conf_res_t, rd_kafka_topic_t};
 use rdkafka::client::{Client, ClientContext};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 
@@ -37,6 +36,13 @@ pub(crate) trait WriterContext: ClientContext {
     fn settled(&self, reports: Reports<'_, Self::Ticket>);
 }
 
+/// A topic of a writer, with the topic properties in which it differs from the client.
+#[derive(Debug)]
+pub(crate) struct TopicConfig {
+    pub(crate) name: &'static str,
+    pub(crate) properties: Vec<(&'static CStr, &'static CStr)>,
+}
+
 /// A producer for a fixed set of topics.
 pub(crate) struct Writer<C: WriterContext> {
     topics: Vec<NonNull<rd_kafka_topic_t>>,
@@ -49,7 +55,7 @@ unsafe impl<C: WriterContext> Send for Writer<C> {}
 unsafe impl<C: WriterContext> Sync for Writer<C> {}
 
 impl<C: WriterContext> Writer<C> {
-    pub(crate) fn connect(config: &ClientConfig, topics: &[&str], context: C) -> KafkaResult<Self> {
+    pub(crate) fn connect(config: &ClientConfig, topics: &[TopicConfig], context: C) -> KafkaResult<Self> {
         let mut writer = Self { topics: Vec::with_capacity(topics.len()), raw: RawProducer::new(config, context)? };
         for topic in topics {
             writer.topics.push(writer.open(topic)?);
@@ -57,13 +63,26 @@ impl<C: WriterContext> Writer<C> {
         Ok(writer)
     }
 
-    fn open(&self, topic: &str) -> KafkaResult<NonNull<rd_kafka_topic_t>> {
-        let refused = || KafkaError::ClientCreation(format!("`{topic}` is not a valid topic name"));
-        let name = CString::new(topic).map_err(|_| refused())?;
-        // SAFETY: the client is alive, copies the name, and uses its default topic configuration for null.
-        let opened =
-            unsafe { bindings::rd_kafka_topic_new(self.client().native_ptr(), name.as_ptr(), ptr::null_mut()) };
-        NonNull::new(opened).ok_or_else(refused)
+    /// If a topic is listed twice, the properties of its first entry apply.
+    fn open(&self, topic: &TopicConfig) -> KafkaResult<NonNull<rd_kafka_topic_t>> {
+        let refused = |why: &str| KafkaError::ClientCreation(format!("cannot write to topic `{}`: {why}", topic.name));
+        let name = CString::new(topic.name).map_err(|_| refused("its name is not valid"))?;
+        let (client, mut error) = (self.client().native_ptr(), [0_u8; 256]);
+        // SAFETY: the client is alive, and the calls copy the strings. The copy of the configuration is either
+        // destroyed or passed to `rd_kafka_topic_new`, which takes ownership of it.
+        let opened = unsafe {
+            let config = bindings::rd_kafka_default_topic_conf_dup(client);
+            for (property, value) in &topic.properties {
+                let (text, size) = (error.as_mut_ptr().cast(), error.len());
+                let outcome = bindings::rd_kafka_topic_conf_set(config, property.as_ptr(), value.as_ptr(), text, size);
+                if outcome != rd_kafka_conf_res_t::RD_KAFKA_CONF_OK {
+                    bindings::rd_kafka_topic_conf_destroy(config);
+                    return Err(refused(&CStr::from_bytes_until_nul(&error).unwrap_or_default().to_string_lossy()));
+                }
+            }
+            bindings::rd_kafka_topic_new(client, name.as_ptr(), config)
+        };
+        NonNull::new(opened).ok_or_else(|| refused("its name is not valid"))
     }
 
     pub(crate) fn client(&self) -> &Client<C> {

@@ -6,16 +6,18 @@
 //! generated code needs no other format.
 
 mod plain_key;
+mod plain_one_of;
 
 use std::borrow::Borrow;
 use std::marker::PhantomData;
 
-use topology_codec::{Contract, Event};
+use topology_codec::{Contract, Event, SchemaFormat};
 
 use super::spare::Spare;
 use super::topic_schemas::{SideSchemas, Undecodable};
 
 pub use plain_key::{ExactKey, PlainKey};
+pub use plain_one_of::PlainOneOf;
 
 /// A serialization format for keys or values. Only the markers in this module implement it.
 pub trait Format: private::Sealed + 'static {
@@ -27,6 +29,17 @@ pub trait Format: private::Sealed + 'static {
     /// The schemas to look up in the registry, if any.
     #[doc(hidden)]
     const CONTRACTS: &'static [Contract] = &[];
+
+    /// Whether a header names the schema of a payload.
+    #[doc(hidden)]
+    const HAS_TYPE_HEADER: bool = false;
+
+    /// The index of a value's schema, which is 0 unless there are several; `None` for null.
+    #[doc(hidden)]
+    #[inline]
+    fn schema_of(_: &Self::Borrowed) -> Option<usize> {
+        Some(0)
+    }
 
     /// Appends a value's bytes to `out`.
     #[doc(hidden)]
@@ -41,6 +54,18 @@ pub trait Format: private::Sealed + 'static {
     #[inline]
     fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut Self::Value) -> Result<(), Undecodable> {
         Self::decode(payload, schemas).map(|decoded| *value = decoded)
+    }
+
+    /// Appends a payload without its framing, if the format can have fields that its type lacks.
+    #[doc(hidden)]
+    fn copy_body(_payload: &[u8], _: &SideSchemas, _out: &mut Vec<u8>) -> bool {
+        false
+    }
+
+    /// As [`encode`](Self::encode), with the bytes that [`copy_body`](Self::copy_body) has found for this value.
+    #[doc(hidden)]
+    fn encode_body(value: &Self::Borrowed, _body: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+        Self::encode(value, schemas, out)
     }
 
     /// Decodes a value and lends it to `take`, which lets a format avoid a copy.
@@ -103,11 +128,15 @@ pub struct Json<T>(PhantomData<fn() -> T>);
 #[derive(Clone, Copy, Debug)]
 pub struct PlainJson<T>(PhantomData<fn() -> T>);
 
+/// A Protobuf message without a schema id and message indexes.
+#[derive(Clone, Copy, Debug)]
+pub struct PlainProtobuf<T>(PhantomData<fn() -> T>);
+
 /// An enum over several schemas, prefixed with the schema id of the variant.
 #[derive(Clone, Copy, Debug)]
 pub struct OneOf<T>(PhantomData<fn() -> T>);
 
-/// Another format, or null: `None` is the tombstone of a compacted topic.
+/// Another format, or null: `None` is a null key, or the tombstone of a compacted topic.
 #[derive(Clone, Copy, Debug)]
 pub struct Nullable<F>(PhantomData<fn() -> F>);
 
@@ -135,6 +164,10 @@ impl private::Sealed for Nothing {}
 impl Format for Nothing {
     type Value = ();
     type Borrowed = ();
+
+    fn schema_of((): &()) -> Option<usize> {
+        None
+    }
 
     fn encode((): &(), _: &SideSchemas, _: &mut Vec<u8>) -> Presence {
         Presence::Null
@@ -178,6 +211,12 @@ impl Format for Bytes {
     }
 
     #[inline]
+    fn decode_into(payload: Option<&[u8]>, _: &SideSchemas, value: &mut Vec<u8>) -> Result<(), Undecodable> {
+        payload.ok_or(Undecodable::Null)?.clone_into(value);
+        Ok(())
+    }
+
+    #[inline]
     fn lend<R>(payload: Option<&[u8]>, _: &SideSchemas, take: impl FnOnce(&[u8]) -> R) -> Result<R, Box<Undecodable>> {
         Ok(take(payload.ok_or(Undecodable::Null)?))
     }
@@ -197,6 +236,12 @@ impl Format for Utf8 {
     fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<String, Undecodable> {
         let bytes = payload.ok_or(Undecodable::Null)?;
         Ok(str::from_utf8(bytes)?.to_owned())
+    }
+
+    #[inline]
+    fn decode_into(payload: Option<&[u8]>, _: &SideSchemas, value: &mut String) -> Result<(), Undecodable> {
+        str::from_utf8(payload.ok_or(Undecodable::Null)?)?.clone_into(value);
+        Ok(())
     }
 
     #[inline]
@@ -258,6 +303,11 @@ macro_rules! formats_with_schemas {
 
             const CONTRACTS: &'static [Contract] = T::CONTRACTS;
 
+            #[inline]
+            fn schema_of(value: &T) -> Option<usize> {
+                Some(value.contract())
+            }
+
             fn encode(value: &T, schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
                 schemas.write_event(value, out)
             }
@@ -270,27 +320,56 @@ macro_rules! formats_with_schemas {
             fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut T) -> Result<(), Undecodable> {
                 schemas.read_event::<T, _>(payload, |contract, body| value.read_into(contract, body))
             }
+
+            fn copy_body(payload: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> bool {
+                let contract = schemas.read_frame(payload, |contract, body| {
+                    out.extend_from_slice(body);
+                    Ok(T::CONTRACTS.get(contract))
+                });
+                contract.ok().flatten().is_some_and(|contract| contract.format != SchemaFormat::Avro)
+            }
+
+            fn encode_body(value: &T, body: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+                schemas.write_frame(value.contract(), out);
+                Bytes::encode(body, schemas, out)
+            }
         }
     )*};
 }
 
 formats_with_schemas!(Avro Protobuf Json OneOf);
 
-impl<T: Event> private::Sealed for PlainJson<T> {}
+/// Implements the formats whose values have a schema, but no schema id.
+macro_rules! formats_without_framing {
+    ($($marker:ident)*) => {$(
+        impl<T: Event> private::Sealed for $marker<T> {}
 
-impl<T: Event> Format for PlainJson<T> {
-    type Value = T;
-    type Borrowed = T;
+        impl<T: Event> Format for $marker<T> {
+            type Value = T;
+            type Borrowed = T;
 
-    fn encode(value: &T, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
-        value.write(out);
-        Presence::Bytes
-    }
+            fn encode(value: &T, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+                value.write(out);
+                Presence::Bytes
+            }
 
-    fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<T, Undecodable> {
-        Ok(T::read(0, payload.ok_or(Undecodable::Null)?)?)
-    }
+            fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<T, Undecodable> {
+                Ok(T::read(0, payload.ok_or(Undecodable::Null)?)?)
+            }
+
+            fn copy_body(payload: &[u8], _: &SideSchemas, out: &mut Vec<u8>) -> bool {
+                out.extend_from_slice(payload);
+                true
+            }
+
+            fn encode_body(_: &T, body: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+                Bytes::encode(body, schemas, out)
+            }
+        }
+    )*};
 }
+
+formats_without_framing!(PlainJson PlainProtobuf);
 
 impl<F: Format> private::Sealed for Nullable<F> {}
 
@@ -299,6 +378,11 @@ impl<F: Format> Format for Nullable<F> {
     type Borrowed = Option<F::Value>;
 
     const CONTRACTS: &'static [Contract] = F::CONTRACTS;
+    const HAS_TYPE_HEADER: bool = F::HAS_TYPE_HEADER;
+
+    fn schema_of(value: &Option<F::Value>) -> Option<usize> {
+        F::schema_of(value.as_ref()?.borrow())
+    }
 
     fn encode(value: &Option<F::Value>, schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence {
         match value {
@@ -319,5 +403,9 @@ impl<F: Format> Format for Nullable<F> {
             Some(value) if payload.is_some() => F::decode_into(payload, schemas, value),
             _ => Self::decode(payload, schemas).map(|decoded| *value = decoded),
         }
+    }
+
+    fn copy_body(payload: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> bool {
+        F::copy_body(payload, schemas, out)
     }
 }

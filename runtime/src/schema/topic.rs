@@ -1,13 +1,17 @@
 //! A typed topic handle for generated code: the name, with the key and value formats as type parameters.
 
+mod wire;
+
 use std::fmt;
 use std::marker::PhantomData;
 
 use topology_codec::Event;
 
-use super::format::{ExactKey, Format, Unused};
+use super::format::{ExactKey, Format, Nullable, Unused};
 use super::key_version::KeyVersion;
 use super::prefix;
+
+pub use wire::{Compression, Partitioner};
 
 /// A topic whose keys are written as `K` and whose values as `V`.
 ///
@@ -29,6 +33,10 @@ pub struct Topic<K: Format, V: Format> {
     /// The name and the key subject of the topic that `key_version` belongs to, if it is another one.
     key_source: Option<(&'static str, &'static str)>,
     max_message_bytes: Option<u32>,
+    pub(super) partitioner: Partitioner,
+    pub(super) compression: Option<Compression>,
+    pub(super) headers: super::constant_headers::Declared,
+    pub(crate) has_original_values: bool,
     pub(super) null_key: Option<&'static [u8]>,
     pub(super) null_value: Option<&'static [u8]>,
     formats: PhantomData<fn() -> (K, V)>,
@@ -47,6 +55,10 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_version: None,
             key_source: None,
             max_message_bytes: None,
+            partitioner: Partitioner::Murmur2,
+            compression: None,
+            headers: &[],
+            has_original_values: false,
             null_key: None,
             null_value: None,
             formats: PhantomData,
@@ -98,6 +110,26 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { max_message_bytes: Some(bytes), ..self }
     }
 
+    /// Sets the partitioner of the topic's keys. Default: murmur2.
+    #[must_use]
+    pub const fn with_partitioner(self, partitioner: Partitioner) -> Self {
+        Self { partitioner, ..self }
+    }
+
+    /// Sets the codec with which this service writes the topic. Default: LZ4. `TOPOLOGY_KAFKA_COMPRESSION_TYPE`
+    /// overrides it.
+    #[must_use]
+    pub const fn with_compression(self, compression: Compression) -> Self {
+        Self { compression: Some(compression), ..self }
+    }
+
+    /// Sets the names and values of the headers that values are written with: one list for each schema, in order. With
+    /// [`PlainOneOf`](crate::format::PlainOneOf), the first header of each list identifies its schema.
+    #[must_use]
+    pub const fn with_headers(self, headers: &'static [&'static [(&'static str, &'static str)]]) -> Self {
+        Self { headers, ..self }
+    }
+
     /// Makes a null key stand for the null of the key's Avro schema, which has this encoding.
     #[must_use]
     pub const fn with_null_key(self, encoded: &'static [u8]) -> Self {
@@ -114,6 +146,18 @@ impl<K: Format, V: Format> Topic<K, V> {
     #[must_use]
     pub const fn without_keys(self) -> Topic<Unused<K>, V> {
         self.with_formats()
+    }
+
+    /// The same topic with keys that may be null.
+    #[must_use]
+    pub const fn with_optional_keys(self) -> Topic<Nullable<K>, V> {
+        self.with_formats()
+    }
+
+    /// Makes a flow keep the bytes of each JSON or Protobuf value for the sinks that [route](crate::Output::routing) it.
+    #[must_use]
+    pub const fn with_original_values(self) -> Self {
+        Self { has_original_values: true, ..self }
     }
 
     /// The same topic of plain JSON keys, for a reader that relies on their partitions.
@@ -136,6 +180,10 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_version,
             key_source,
             max_message_bytes,
+            partitioner,
+            compression,
+            headers,
+            has_original_values,
             null_key,
             null_value,
             formats: _,
@@ -149,6 +197,10 @@ impl<K: Format, V: Format> Topic<K, V> {
             key_version,
             key_source,
             max_message_bytes,
+            partitioner,
+            compression,
+            headers,
+            has_original_values,
             null_key,
             null_value,
             formats: PhantomData,

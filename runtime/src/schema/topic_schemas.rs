@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use topology_codec::{Contract, ReadError, SchemaFormat};
 
+use super::constant_headers::{ConstantHeader, ConstantHeaders};
 use super::format::Format;
 use super::id_header::DisplayId;
 use super::key_version::KeyVersion;
@@ -21,7 +22,7 @@ use super::prefix;
 use super::protobuf::{self, Outline};
 use super::registry::WriterSchema;
 use super::resolution::{self, Plan, Resolution, ResolutionError};
-use super::topic::Topic;
+use super::topic::{Compression, Partitioner, Topic};
 
 pub(crate) use partitioning::Partitioning;
 
@@ -159,6 +160,7 @@ pub struct SideSchemas {
     registered: Vec<Registered>,
     /// The Avro encoding that a null payload stands for, if any.
     null: Option<&'static [u8]>,
+    pub(crate) headers: ConstantHeaders,
     readings: RwLock<HashMap<u32, Arc<SchemaMapping>>>,
 }
 
@@ -202,7 +204,7 @@ impl SideSchemas {
         let subject = |number: usize| subjects.get(number).map_or_else(|| name.clone(), ToString::to_string);
         let registered = contracts.iter().enumerate();
         let registered = registered.map(|(number, contract)| Registered::new(subject(number), contract)).collect();
-        Self { name, registered, null: None, readings: RwLock::default() }
+        Self { name, registered, null: None, headers: ConstantHeaders::default(), readings: RwLock::default() }
     }
 
     /// Pins the keys to a version, which is possible only if they have one schema.
@@ -381,6 +383,9 @@ pub(crate) struct TopicSchemas {
     pub(crate) partitioning: Arc<Partitioning>,
     /// The topic's `max.message.bytes`, if declared.
     pub(crate) max_message_bytes: Option<u32>,
+    pub(crate) partitioner: Partitioner,
+    /// `None` for the codec of the client.
+    pub(crate) compression: Option<Compression>,
 }
 
 impl TopicSchemas {
@@ -397,10 +402,21 @@ impl TopicSchemas {
                     .with_null(topic.null_key)
                     .with_key_version(topic.key_version()),
             ),
-            value: Arc::new(side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)),
-            partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()))),
+            value: Arc::new(SideSchemas {
+                headers: ConstantHeaders::new(topic.headers),
+                ..side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)
+            }),
+            partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()), topic.partitioner)),
             max_message_bytes: topic.max_message_bytes(),
+            partitioner: topic.partitioner,
+            compression: topic.compression,
         }
+    }
+
+    /// The headers that the topic declares for a value.
+    #[inline]
+    pub(crate) fn headers<V: Format>(&self, value: &V::Borrowed) -> &[ConstantHeader] {
+        self.value.headers.of(V::schema_of(value))
     }
 
     pub(crate) fn sides(&self) -> [&Arc<SideSchemas>; 2] {

@@ -145,7 +145,9 @@ impl<K: Format, V: Format, S: State> Input for TypedInput<K, V, S> {
     }
 
     fn apply(&self, raw: &RawRecord<'_>, state: &mut AnyState, output: &mut Output) -> Attempt {
-        let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state.typed(), output));
+        let passed = output.pass(raw, (&self.topic, &self.schemas), |key, value, output| {
+            (self.step)(key, value, state.typed(), output)
+        });
         if passed.as_ref().is_err_and(|failure| matches!(**failure, Failure::Undecodable { .. }))
             && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
         {

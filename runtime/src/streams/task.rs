@@ -236,7 +236,9 @@ impl Task for StreamTask {
         let timestamp = task_state.output.time();
         task_state.output.horizon.check(timestamp).map_err(Failure::Handler)?;
         if task_state.checked_inputs.contains(&raw.input)
-            && let Some(partition) = task_state.placement.and_then(|placement| moved_state(placement, raw))
+            && let Some(partition) = task_state
+                .placement
+                .and_then(|placement| moved_state(placement, self.input(raw).schemas().partitioner, raw))
         {
             return Err(Failure::Handler(HandlerError::reject(format!(
                 "the state of its key has moved to partition {partition}, but its producer has used an earlier partition count; a \

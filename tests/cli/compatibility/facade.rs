@@ -40,8 +40,8 @@ schemas:
   id: { file: id.avsc<, subject: common-id, owner: desk|> }
   seat: seat.json
 topics:
-  guests: { key: id, value: string<, key_version: 1|> }
-  seats: { key: seat, value: seat<, key_framing: none|><, framing: none|><, replication_factor: -1|> }
+  guests: { key: id, value: string<, key_version: 1|><, compression: gzip|> }
+  seats: { key: seat, value: seat<, key_framing: none|><, framing: none|><, partitioner: crc32|><, replication_factor: -1|> }
   unique: { key: id, value: string, replication_factor: <2|-1> }
 producers:
   desk: { topics: [guests, seats], language: <python|java|rust> }
@@ -51,6 +51,8 @@ consumers:
     <runs_in: desk|language: python>
     batch: 10
     <batch_wait: 2s|>
+    <assignor: range|>
+    <inherit_headers: [tenant]|>
     on_error: { retry_topics: [1m], then: dead_letter }
     <internal_topics: { dead_letter: { retention: 3d } }|>
 processors:

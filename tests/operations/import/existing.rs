@@ -3,7 +3,7 @@
 use std::fs;
 
 use rdkafka::admin::{NewTopic, TopicReplication};
-use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer as _, ThreadedProducer};
+use rdkafka::producer::{BaseProducer, BaseRecord, DefaultProducerContext, Producer as _, ThreadedProducer};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome, assert_contains};
@@ -80,6 +80,13 @@ impl Existing {
 
     pub(super) fn produce(&self, topic: &str, partition: i32, key: Option<&[u8]>, payload: Option<&[u8]>) {
         self.send(BaseRecord { key, payload, ..BaseRecord::to(topic).partition(partition) });
+    }
+
+    pub(super) fn produce_compressed(&self, topic: &str, codec: &str) {
+        let producer: BaseProducer =
+            self.cluster.client_config().set("compression.type", codec).create().expect("a valid client config");
+        producer.send(BaseRecord::<(), _>::to(topic).payload(&"text".repeat(200))).expect("the queue has room");
+        producer.flush(TIMEOUT).expect("the cluster responds");
     }
 
     pub(super) fn send(&self, record: BaseRecord<'_, [u8], [u8]>) {

@@ -50,8 +50,14 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
     let mut faults: Vec<String> =
         WRITTEN.iter().flat_map(|(topic, count)| compare_writers(&system, topic, *count)).collect();
 
-    for topic in ["samples", "rows", "parcels", "clicks", "notes"] {
+    for topic in ["samples", "rows", "parcels", "clicks", "notes", "letters"] {
         system.run(&["topic", "produce", topic, "--sample", "50", "--seed", "57"]);
+    }
+    // Plain Protobuf from a stock client: a parcel with the number 1, and one with only defaults.
+    system.write(&[vec![0x08, 1], Vec::new()].map(|value| Raw { topic: "letters", key: None, value: Some(value) }));
+    // The click would also be a valid like, so only its header has its type.
+    for reaction in [r#"{"Like":{"id":1}}"#, r#"{"Click":{"id":2,"ratio":1.5,"class":"in","referrer":null}}"#] {
+        system.run(&["topic", "produce", "reactions", reaction]);
     }
     let (versions, extreme) = (versions::register(&system), poison::extreme(&system));
     let mut poison = poison::malformed(&system);
@@ -60,7 +66,7 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
     system.write(&versions.iter().map(|version| version.record.clone()).collect::<Vec<_>>());
     poison.extend(versions.iter().filter(|version| version.expected.is_none()).map(|version| version.record.clone()));
 
-    let topics = || WRITTEN.iter().map(|(topic, _)| *topic).chain(["profiles"]);
+    let topics = || WRITTEN.iter().map(|(topic, _)| *topic).chain(["letters", "reactions", "profiles"]);
     for (language, copier) in LANGUAGES.map(|language| (language, system.start(language, "copier", &[]))) {
         for topic in topics() {
             poll::until(&format!("{language} has read `{topic}`"), 90, || {
@@ -74,6 +80,15 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
         faults.extend(compare_copies(&system, topic, &dead, &versions));
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+
+    let copies = admin::committed_messages(&system, "reactions-copies");
+    let types: Vec<String> = copies.iter().map(|copy| header(copy, "ce_type")).collect();
+    assert_eq!(types, ["copy.liked", "copy.clicked"].repeat(LANGUAGES.len()), "the first header of each copy");
+    for language in LANGUAGES {
+        let mut errors = system.dead_letters(language).into_iter().map(|letter| header(&letter, "topology-error"));
+        let expected = "the header `ce_type` is missing, but must be one of `page.liked`, `page.clicked`";
+        assert!(errors.any(|error| error.contains(expected)), "{language}");
+    }
 }
 
 /// The writers ran in turn, so each partition has the same records three times.

@@ -105,6 +105,8 @@ fn others(system: &System) -> Vec<Raw> {
         ("parcels", label.clone(), parcel(&[2, 18])),
         ("parcels", label.clone(), parcel(&[2, 2, 0x52, 5, b'a'])),
         ("parcels", label, parcel(&[2, 2, 0x52, 1, 0xff])),
+        ("letters", "framed".into(), parcel(&[2, 2])),
+        ("reactions", "no type header".into(), r#"{"id":1}"#.into()),
         ("changes", Vec::new(), profile(system, 0, bytes("Ada"))),
     ];
     records.map(|(topic, key, value)| Raw { topic, key: Some(key), value: Some(value) }).into()

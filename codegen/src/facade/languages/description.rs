@@ -129,7 +129,7 @@ fn codec(codec: model::Codec) -> Codec {
     match codec {
         model::Codec::Nothing => Codec::Nothing,
         model::Codec::Bytes => Codec::Bytes,
-        model::Codec::String | model::Codec::PlainJson { .. } => Codec::String,
+        model::Codec::String | model::Codec::Unframed { .. } => Codec::String,
         model::Codec::Int => Codec::Int,
         model::Codec::Long => Codec::Long,
         model::Codec::Registered { strategy, alternatives } => Codec::Registered { strategy, alternatives },

@@ -3,7 +3,9 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use topology::internal::ir::{self, FailureRole, Guarantee, OnError, ServiceKind, Setting, Start};
+use topology::internal::ir::{
+    self, Assignor, FailureRole, Guarantee, InheritedHeaders, OnError, ServiceKind, Setting, Start, Topology,
+};
 
 use crate::internal::languages::layout;
 
@@ -49,12 +51,16 @@ pub struct Consuming<'t> {
     pub deadline: Option<Duration>,
     /// The number of records that an instance handles at once.
     pub concurrency: Option<NonZeroU32>,
+    /// Its partition assignment strategy, unless it is the default of the runtimes.
+    pub assignor: Option<Assignor>,
+    /// The headers that its output inherits besides the trace context; `None` for all, or if it has no output.
+    pub inherited_headers: Option<&'t [String]>,
 }
 
 impl<'t> Service<'t> {
-    pub(super) fn new(service: &'t ir::Service) -> Self {
+    pub(super) fn new(topology: &'t Topology, service: &'t ir::Service) -> Self {
         let consumer = match &service.kind {
-            ServiceKind::Consumer(consumer) => Some(Consuming::new(consumer)),
+            ServiceKind::Consumer(consumer) => Some(Consuming::new(topology, consumer)),
             ServiceKind::Producer(_) | ServiceKind::Processor(_) => None,
         };
         Self {
@@ -69,7 +75,7 @@ impl<'t> Service<'t> {
 }
 
 impl<'t> Consuming<'t> {
-    fn new(consumer: &'t ir::Consumer) -> Self {
+    fn new(topology: &'t Topology, consumer: &'t ir::Consumer) -> Self {
         let reading = &consumer.reading;
         let (mut retry_topics, mut dead_letters) = (Vec::new(), None);
         for (name, role) in reading.failure_names() {
@@ -90,6 +96,11 @@ impl<'t> Consuming<'t> {
             batch_wait: consumer.batch_wait,
             deadline: consumer.deadline,
             concurrency: consumer.concurrency,
+            assignor: consumer.assignor.filter(|assignor| *assignor != Assignor::CooperativeSticky),
+            inherited_headers: match topology.inherited_headers(consumer) {
+                InheritedHeaders::Listed(names) if !consumer.produces.is_empty() => Some(names),
+                InheritedHeaders::Listed(_) | InheritedHeaders::All => None,
+            },
         }
     }
 }

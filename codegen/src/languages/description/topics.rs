@@ -1,6 +1,8 @@
 //! The binding of a topic: its name, and how its keys and values are encoded.
 
-use topology::internal::ir::{Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic, Topology};
+use topology::internal::ir::{
+    Compression, Partitioner, Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic, Topology,
+};
 
 use super::contract::Contract;
 use super::plain_json;
@@ -45,12 +47,22 @@ pub struct Binding<'t> {
     pub key: Codec,
     /// The encoding of its values.
     pub value: Codec,
+    /// Whether a key may be null.
+    pub null_keys: bool,
     /// Whether a value may be null, which deletes its key.
     pub tombstones: bool,
     /// Its `max.message.bytes`, if the manifest sets it.
     pub max_message_bytes: Option<u32>,
     /// The version of the key subject whose id its keys have, if the manifest sets it.
     pub key_version: Option<u32>,
+    /// The names and values of the headers of each value schema, in order; empty if it declares none.
+    pub headers: Vec<Vec<(&'t str, &'t str)>>,
+    /// The header that selects among the value schemas, which then have no schema id.
+    pub type_header: Option<&'t str>,
+    /// The partitioner of its keys.
+    pub partitioner: Partitioner,
+    /// The codec of its producers, unless it is LZ4, the default of the runtimes.
+    pub compression: Option<Compression>,
 }
 
 /// The encoding of keys or values.
@@ -66,12 +78,12 @@ pub enum Codec {
     Int,
     /// 64 bits, big endian.
     Long,
-    /// JSON without a schema id.
-    PlainJson {
+    /// JSON or Protobuf without a schema id.
+    Unframed {
         /// An index into [`Description::schemas`](super::Description::schemas).
         schema: usize,
     },
-    /// The Schema Registry wire format.
+    /// The Schema Registry wire format, unless the topic has a [type header](Binding::type_header).
     Registered {
         /// How the subjects are named.
         strategy: SubjectNameStrategy,
@@ -102,14 +114,28 @@ pub(super) fn schemas<'t>(topology: &'t Topology, types: &Types<'t>, protobuf: &
 
 impl<'t> Binding<'t> {
     pub(super) fn new(topology: &Topology, topic: &'t Topic, schemas: &[Schema<'_>]) -> Self {
+        let value = codec(topology, topic, Side::Value, schemas);
+        let ids = topology.schemas_of(topic.value.value);
+        let id_of =
+            |it: &Alternative| ids.iter().copied().find(|id| position(topology, *id, schemas) == Some(it.schema));
+        let written = match &value {
+            _ if topic.headers.is_empty() => Vec::new(),
+            Codec::Registered { alternatives, .. } => alternatives.iter().map(id_of).collect(),
+            _ => vec![ids.first().copied()],
+        };
         Self {
             name: topic.name.as_str(),
             doc: topic.doc.as_deref(),
             key: codec(topology, topic, Side::Key, schemas),
-            value: codec(topology, topic, Side::Value, schemas),
+            value,
+            headers: written.into_iter().map(|schema| topology.constant_headers(topic, schema)).collect(),
+            type_header: topology.type_header(topic),
+            null_keys: topic.has_null_keys(),
             tombstones: topic.tombstones,
             max_message_bytes: topic.config.get("max.message.bytes").and_then(|bytes| bytes.value.parse().ok()),
             key_version: topic.key_version(),
+            partitioner: topic.partitioner(),
+            compression: Some(topology.compression(topic)).filter(|codec| *codec != Compression::Lz4),
         }
     }
 }
@@ -130,7 +156,7 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
             let is_typed = side == Side::Key || plain_json::is_typed(topology, topic);
             position(topology, id, schemas)
                 .filter(|_| is_typed)
-                .map_or(Codec::String, |schema| Codec::PlainJson { schema })
+                .map_or(Codec::String, |schema| Codec::Unframed { schema })
         }
         payload @ (Payload::Schema(_) | Payload::OneOf(_)) => {
             let mut alternatives: Vec<Alternative> = Vec::new();

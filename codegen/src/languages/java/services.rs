@@ -145,6 +145,9 @@ impl Generator<'_> {
         calls.extend(consumer.batch_wait.map(|time| format!("batchWait({})", duration(time))));
         calls.extend(consumer.deadline.map(|time| format!("deadline({})", duration(time))));
         calls.extend(consumer.concurrency.map(|records| format!("concurrency({records})")));
+        calls.extend(consumer.assignor.map(|assignor| format!("assignor({})", literal(assignor.as_str()))));
+        let inherited = consumer.inherited_headers.map(|names| list(names.iter().map(|name| literal(name))));
+        calls.extend(inherited.map(|names| format!("inheritHeaders({names})")));
         calls.extend((consumer.start == Start::Latest).then(|| "startAtLatest()".to_owned()));
         calls
     }

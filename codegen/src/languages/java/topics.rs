@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use topology::internal::ir::Partitioner;
+
 use super::model::{Body, Branch, Class, Model, Union};
 use super::packages::Claim;
 use super::schemas::SchemaType;
@@ -41,6 +43,12 @@ pub(super) struct Side {
     format: String,
 }
 
+impl Side {
+    fn or_null(self, is_nullable: bool) -> Self {
+        if is_nullable { Self { java: nullable(&self.java), format: self.format + ".orNull()" } } else { self }
+    }
+}
+
 pub(super) struct Topics<'d> {
     pub(super) all: Vec<Topic<'d>>,
     types: Vec<SchemaType<'d>>,
@@ -56,10 +64,10 @@ impl<'d> Topics<'d> {
         let constants = names::distinct(written.clone(), names::constant);
         let methods = names::distinct(written, names::capitalized);
         for ((binding, constant), method) in description.topics.iter().zip(constants).zip(methods) {
-            let key = this.side(model, &binding.key, binding, &format!("{method}Key"));
-            let mut value = this.side(model, &binding.value, binding, &method);
-            if binding.tombstones {
-                value = Side { java: nullable(&value.java), format: value.format + ".orNull()" };
+            let key = this.side(model, &binding.key, binding, &format!("{method}Key")).or_null(binding.null_keys);
+            let mut value = this.side(model, &binding.value, binding, &method).or_null(binding.tombstones);
+            if binding.type_header.is_some() {
+                value.format += ".byTypeHeader()";
             }
             let constant = format!("{}.{constant}", reference(&model.packages.root, "Topics"));
             this.all.push(Topic { binding, constant, method, key, value });
@@ -76,7 +84,7 @@ impl<'d> Topics<'d> {
             Codec::String => return plain("String", "STRING"),
             Codec::Int => return plain("Integer", "INT"),
             Codec::Long => return plain("Long", "LONG"),
-            Codec::PlainJson { schema } => return self.plain_json(model, *schema),
+            Codec::Unframed { schema } => return self.unframed(model, *schema),
             Codec::Registered { alternatives, .. } => alternatives,
         };
         self.used.extend(alternatives.iter().map(|alternative| alternative.schema));
@@ -91,11 +99,15 @@ impl<'d> Topics<'d> {
         Side { format: format + if is_nullable(&java) { ".orNull()" } else { "" }, java }
     }
 
-    fn plain_json(&mut self, model: &Model<'_>, schema: usize) -> Side {
+    fn unframed(&mut self, model: &Model<'_>, schema: usize) -> Side {
         self.used.insert(schema);
         let of = &self.types[schema];
         let format = code!(
-            "Format.plainJson({{schemas}}.{{method}}())",
+            if of.is_protobuf() {
+                "Format.lazy(() -> Format.plainProtobuf({{schemas}}.{{method}}()))"
+            } else {
+                "Format.plainJson({{schemas}}.{{method}}())"
+            },
             schemas = reference(&model.packages.root, "Schemas"),
             method = of.method,
         );
@@ -161,7 +173,16 @@ impl Topic<'_> {
         let constant = self.constant.rsplit('.').next().unwrap_or_default();
         let template = "
             {{doc}}
-            public static final Topic<{{types}}> {{constant}} = new Topic<>({{arguments}});";
-        code!(template, doc, types = self.type_arguments(), constant, arguments)
+            public static final Topic<{{types}}> {{constant}} = new Topic<{{explicit}}>({{arguments}}){{calls}};";
+        let crc32 = (self.binding.partitioner == Partitioner::Crc32).then(|| ".withCrc32Partitioner()".to_owned());
+        let codec = self.binding.compression.map(|codec| format!(".withCompression({})", literal(codec.as_str())));
+        let headers = self.binding.headers.iter().map(|headers| {
+            let texts: Vec<String> = headers.iter().flat_map(|(name, text)| [literal(name), literal(text)]).collect();
+            format!(".withHeaders({})", texts.join(", "))
+        });
+        let calls: String = crc32.into_iter().chain(codec).chain(headers).collect();
+        // The receiver of a call has no target type from which the type arguments could be inferred.
+        let explicit = if calls.is_empty() { String::new() } else { self.type_arguments() };
+        code!(template, doc, types = self.type_arguments(), constant, explicit, arguments, calls)
     }
 }

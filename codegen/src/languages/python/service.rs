@@ -112,6 +112,12 @@ fn policy(consumer: &Consuming<'_>) -> Vec<String> {
     arguments.extend(consumer.batch.map(|records| format!("batch={records}")));
     arguments.extend(consumer.deadline.map(|deadline| format!("deadline={}", seconds(deadline))));
     arguments.extend(consumer.concurrency.map(|records| format!("concurrency={records}")));
+    arguments.extend(consumer.assignor.map(|assignor| format!("assignor={}", string(assignor.as_str()))));
+    arguments.extend(
+        consumer.inherited_headers.map(|names| {
+            list("inherited_headers=[", &names.iter().map(|name| string(name)).collect::<Vec<_>>(), "]", 1)
+        }),
+    );
     arguments
 }
 
@@ -154,7 +160,8 @@ struct Writing<'a> {
     result: &'a str,
     /// The template of the documentation.
     doc: &'a str,
-    has_follows: bool,
+    /// The options that concern the input record, with their annotations.
+    options: &'a [(&'a str, &'a str)],
     calling: Calling,
 }
 
@@ -165,13 +172,15 @@ enum Calling {
 }
 
 fn output(names: &Names<'_>, service: &Service<'_>, consumer: &Consuming<'_>) -> String {
-    let has_follows = consumer.batch.is_some();
-    let doc = if has_follows {
-        "Writes a record to `{{topic}}`, with the timestamp and the headers of `follows`."
+    const REPLACE_HEADERS: (&str, &str) = ("replace_headers", "runtime.Headers");
+    let (doc, options): (_, &[_]) = if consumer.batch.is_some() {
+        let doc = "Writes a record to `{{topic}}`, with the timestamp and the inherited headers of `follows`.";
+        (doc, &[("follows", "runtime.Message[_typing.Any, _typing.Any]"), REPLACE_HEADERS])
     } else {
-        "Writes a record to `{{topic}}`, with the timestamp and the headers of the input record."
+        let doc = "Writes a record to `{{topic}}`, with the timestamp and the inherited headers of the input record.";
+        (doc, &[REPLACE_HEADERS])
     };
-    let writing = Writing { verb: "send", result: "None", doc, has_follows, calling: Calling::Blocking };
+    let writing = Writing { verb: "send", result: "None", doc, options, calling: Calling::Blocking };
     let methods: Vec<String> = service.writes.iter().map(|topic| method(names, *topic, &writing)).collect();
     fill!(include_str!("templates/output.py.txt"), methods = methods.join("\n"))
 }
@@ -184,7 +193,7 @@ fn producer_methods(names: &Names<'_>, service: &Service<'_>, calling: Calling) 
     let mut methods = Vec::new();
     for topic in &service.writes {
         for (verb, result, doc) in kinds {
-            methods.push(method(names, *topic, &Writing { verb, result, doc, has_follows: false, calling }));
+            methods.push(method(names, *topic, &Writing { verb, result, doc, options: &[], calling }));
         }
     }
     methods.join("\n")
@@ -200,11 +209,11 @@ fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
     }
     parameters.push("*".to_owned());
     let options = [("headers", "runtime.Headers"), ("timestamp", "int"), ("partition", "int")];
-    let follows = writing.has_follows.then_some(("follows", "runtime.Message[_typing.Any, _typing.Any]"));
-    for (option, annotation) in options.into_iter().chain(follows) {
+    for (option, annotation) in options.iter().chain(writing.options) {
         parameters.push(format!("{option}: {annotation} | None = None"));
-        arguments.push(option.to_owned());
     }
+    arguments.extend(options.map(|(option, _)| option.to_owned()));
+    arguments.extend(writing.options.iter().map(|(option, _)| format!("{option}={option}")));
     let Writing { verb, result, doc, calling, .. } = *writing;
     let (def, wait) = match calling {
         Calling::Blocking => ("def", ""),
@@ -213,10 +222,11 @@ fn method(names: &Names<'_>, index: usize, writing: &Writing<'_>) -> String {
     let template = r#"
         {{signature}}
             """{{doc}}"""
-            {{keyword}}{{wait}}self._{{verb}}({{arguments}})
+            {{call}}
     "#;
     let signature = list(&format!("{def} {verb}_{name}("), &parameters, &format!(") -> {result}:"), 1);
     let doc = fill!(doc, topic = topic.name);
     let keyword = if result == "None" { "" } else { "return " };
-    fill!(template, signature, doc, keyword, wait, verb, arguments = arguments.join(", "))
+    let call = list(&format!("{keyword}{wait}self._{verb}("), &arguments, ")", 2);
+    fill!(template, signature, doc, call)
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::Format;
 use schema::internal::LogicalType;
+use topology::internal::ir::Partitioner;
 
 use super::annotation::union;
 use super::names::Names;
@@ -19,9 +20,20 @@ pub(super) fn module(names: &Names<'_>) -> String {
             format!("key={}", format(names, &topic.key)),
             format!("value={}", format(names, &topic.value)),
         ];
+        arguments.extend(topic.null_keys.then(|| "null_keys=True".to_owned()));
         arguments.extend(topic.tombstones.then(|| "tombstones=True".to_owned()));
         arguments.extend(topic.max_message_bytes.map(|bytes| format!("max_message_bytes={bytes}")));
         arguments.extend(topic.key_version.map(|version| format!("key_version={version}")));
+        arguments.extend((topic.partitioner == Partitioner::Crc32).then(|| "partitioner=\"crc32\"".to_owned()));
+        arguments.extend(topic.compression.map(|codec| format!("compression={}", string(codec.as_str()))));
+        let headers = topic.headers.iter().map(|headers| {
+            let entries: Vec<String> =
+                headers.iter().map(|(name, text)| format!("{}: {}", string(name), string(text))).collect();
+            list("{", &entries, "}", 2)
+        });
+        let headers: Vec<String> = headers.collect();
+        arguments.extend((!headers.is_empty()).then(|| list("headers=[", &headers, "]", 1)));
+        arguments.extend(topic.type_header.map(|name| format!("type_header={}", string(name))));
         let (key, value) = types(names, topic);
         let open = format!("{}: _runtime.Topic[{key}, {value}] = _runtime.Topic(", name.to_uppercase());
         body += &documented(&list(&open, &arguments, ")", 0), topic.doc);
@@ -35,7 +47,7 @@ pub(super) fn module(names: &Names<'_>) -> String {
 pub(super) fn has_schema(topic: &Binding<'_>) -> bool {
     [&topic.key, &topic.value]
         .into_iter()
-        .any(|codec| matches!(codec, Codec::PlainJson { .. } | Codec::Registered { .. }))
+        .any(|codec| matches!(codec, Codec::Unframed { .. } | Codec::Registered { .. }))
 }
 
 /// The Python types of the keys and the values of a topic, for a module that imports `events`.
@@ -45,14 +57,15 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
         Codec::Bytes => vec!["bytes".to_owned()],
         Codec::String => vec!["str".to_owned()],
         Codec::Int | Codec::Long => vec!["int".to_owned()],
-        Codec::PlainJson { schema } => vec![root_type(names, &names.description.schemas[*schema])],
+        Codec::Unframed { schema } => vec![root_type(names, &names.description.schemas[*schema])],
         Codec::Registered { alternatives, .. } => {
             alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
         }
     };
-    let mut values = alternatives(&topic.value);
+    let (mut keys, mut values) = (alternatives(&topic.key), alternatives(&topic.value));
+    keys.extend(topic.null_keys.then(|| "None".to_owned()));
     values.extend(topic.tombstones.then(|| "None".to_owned()));
-    (union(alternatives(&topic.key)), union(values))
+    (union(keys), union(values))
 }
 
 fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
@@ -72,7 +85,7 @@ fn format(names: &Names<'_>, codec: &Codec) -> String {
         Codec::String => string("string"),
         Codec::Int => string("int"),
         Codec::Long => string("long"),
-        Codec::PlainJson { schema } => format!("_schemas.{}", names.schemas[*schema]),
+        Codec::Unframed { schema } => format!("_schemas.{}", names.schemas[*schema]),
         Codec::Registered { alternatives, .. } => {
             let pairs = alternatives
                 .iter()

@@ -253,7 +253,7 @@ impl Flow<'_> {
     /// The arguments of the expressions of a stage that reads `from`: the key, the event and their context. Numbers are passed by value.
     pub(super) fn arguments(&self, index: usize, from: StageId) -> TokenStream {
         let stage = self.processor.stage(from);
-        let key = argument("key", stage.key);
+        let key = if self.optional_keys[from.0] { quote!(&()) } else { argument("key", stage.key) };
         let event = argument("event", stage.value);
         let context = context::arguments(self.contexts[index]);
         quote!(#key, #event #context)

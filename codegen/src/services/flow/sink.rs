@@ -2,7 +2,7 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::internal::ir::{ChoiceId, Payload, Sink, Stage, StageId, TopicId};
+use topology::internal::ir::{ChoiceId, Payload, Sink, StageId, TopicId};
 
 use super::Flow;
 use crate::internal::events::one_of::alternatives;
@@ -18,6 +18,10 @@ impl Flow<'_> {
             Some(_) => ("each record to one of", self.chosen(index, from, sink, &names.join(", "))),
         };
         let doc = format!(" Stage `{}`: writes {what} {}.", self.name(index), names.join(", "));
+        let is_routed = !self.names.topology.routed_sources(self.processor, &self.processor.flow[index]).is_empty();
+        let event = if self.properties[index].tombstones { quote!(event) } else { quote!(Some(event)) };
+        let is_routed = is_routed && !self.consumes_retractions(index);
+        let body = if is_routed { quote!(output.routing(#event, |output| { #body })) } else { body };
         self.stage_function(index, &doc, &body)
     }
 
@@ -51,7 +55,7 @@ impl Flow<'_> {
         let arms = alternatives(topology, &self.names.catalog, choice).into_iter().filter_map(|alternative| {
             let (topic, variant) =
                 (*topology.topics_with(sink, alternative.schema).first()?, ident(&alternative.variant));
-            let send = SendCall::new(self.names, topic, [stage.key, Payload::Schema(alternative.schema)], false);
+            let send = SendCall::new(self, from, topic, Payload::Schema(alternative.schema), false);
             let write = if topology[topic].tombstones { send.value() } else { send.plain() };
             Some(quote!(#types::#variant(event) => { #write }))
         });
@@ -65,8 +69,7 @@ impl Flow<'_> {
         if !self.properties[index].tombstones {
             return write;
         }
-        let deletions =
-            self.deletions(index, sink, |topic| SendCall::new(self.names, topic, [stage.key, Payload::Nothing], false));
+        let deletions = self.deletions(index, sink, |topic| SendCall::new(self, from, topic, Payload::Nothing, false));
         quote! {
             let Some(event) = event else {
                 #deletions
@@ -84,8 +87,8 @@ impl Flow<'_> {
     }
 
     fn send(&self, index: usize, from: StageId, topic: TopicId) -> SendCall {
-        let Stage { key, value, .. } = self.processor.stage(from);
-        SendCall::new(self.names, topic, [*key, *value], self.processor.writes_updates(StageId(index)))
+        let value = self.processor.stage(from).value;
+        SendCall::new(self, from, topic, value, self.processor.writes_updates(StageId(index)))
     }
 
     /// Writes a record to a topic, with the partition and the headers that the sink gives it. A tombstone gets neither.
@@ -123,6 +126,8 @@ impl Flow<'_> {
 /// Builds the calls that produce to a topic.
 struct SendCall {
     constant: Ident,
+    /// The call that lets the topic accept a null key.
+    optional_keys: Option<TokenStream>,
     key_format: TokenStream,
     value_format: TokenStream,
     key: TokenStream,
@@ -132,8 +137,10 @@ struct SendCall {
 }
 
 impl SendCall {
-    fn new(names: &Names<'_>, topic: TopicId, [key, value]: [Payload; 2], is_update: bool) -> Self {
+    fn new(flow: &Flow<'_>, from: StageId, topic: TopicId, value: Payload, is_update: bool) -> Self {
+        let (names, key) = (flow.names, flow.processor.stage(from).key);
         let node = &names.topology[topic];
+        let is_optional = flow.optional_keys[from.0] && node.key.value != Payload::Nothing;
         let argument = |name: &str, input: Payload, payload: Payload| {
             let name = ident(name);
             match payload {
@@ -144,6 +151,7 @@ impl SendCall {
         };
         Self {
             constant: names.constant(topic),
+            optional_keys: is_optional.then(|| quote!(.with_optional_keys())),
             key_format: names.key_format(node.key.value),
             value_format: names.value_format(node),
             key: argument("key", key, node.key.value),
@@ -153,8 +161,8 @@ impl SendCall {
     }
 
     fn plain(&self) -> TokenStream {
-        let Self { constant, key, event, method, .. } = self;
-        quote!(output.#method(&topics::#constant, #key, #event))
+        let Self { constant, optional_keys, key, event, method, .. } = self;
+        quote!(output.#method(&topics::#constant #optional_keys, #key, #event))
     }
 
     fn value(&self) -> TokenStream {

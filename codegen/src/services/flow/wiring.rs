@@ -49,21 +49,27 @@ impl Flow<'_> {
         flows.into_values().chain(parts).chain(self.event_time()).collect()
     }
 
-    /// A topic as its source stages read it: without decoding the keys if they are unused, and with a check of plain
-    /// JSON keys that must meet those of another topic.
+    /// A topic as its source stages read it: without decoding the keys if they are unused, with null keys if they are
+    /// only forwarded, and with a check of plain JSON keys that must meet those of another topic.
     pub(super) fn source_topic(&self, topic: TopicId, sources: &[StageId]) -> TokenStream {
         let (constant, key) = (self.names.constant(topic), self.names.topology[topic].key.value);
         let is_unused = sources.iter().any(|source| self.processor.stage(*source).key != key);
         let is_joined = |part: &Part| {
             part.inputs.len() > 1 && part.has_state(self.processor) && sources.iter().any(|it| part.stages.contains(it))
         };
-        if is_unused {
-            quote!(topics::#constant.without_keys())
+        let keys = if is_unused {
+            quote!(.without_keys())
+        } else if sources.iter().any(|source| self.optional_keys[source.0]) {
+            quote!(.with_optional_keys())
         } else if self.names.topology.is_plain_key(key) && self.parts.iter().any(is_joined) {
-            quote!(topics::#constant.with_exact_keys())
+            quote!(.with_exact_keys())
         } else {
-            quote!(topics::#constant)
-        }
+            TokenStream::new()
+        };
+        let mut routed =
+            self.processor.flow.iter().flat_map(|stage| self.names.topology.routed_sources(self.processor, stage));
+        let values = routed.any(|source| sources.contains(&source)).then(|| quote!(.with_original_values()));
+        quote!(topics::#constant #keys #values)
     }
 
     /// Registers the event topic of an event-sourced aggregate, and the function that applies its events.

@@ -49,7 +49,21 @@ topics:
   hards-too: { key: string, value: hard, framing: none, owner: maps }
   awkwards-too: { key: string, value: awkward, owner: maps }
 
+  # Keys that may be null, values without framing, and constant headers.
+  stock-ints: { key: int, null_keys: true, value: wide, framing: none, headers: { a: "x\"y" }, owner: stock }
+  stock-bytes: { key: bytes, null_keys: true, value: string, headers: { a: b }, partitioner: crc32, owner: stock }
+  stock-places: { key: place, null_keys: true, value: order, owner: stock }
+  stock-choices:
+    key: [order, customer]
+    null_keys: true
+    value: [click, place]
+    framing: none
+    subject_name_strategy: { key: record, value: record }
+    headers: { type: { click: c, place: p } }
+    owner: stock
+
 producers:
+  stock: { topics: [stock-ints, stock-bytes, stock-places, stock-choices] }
   odd: { topics: [awkwards, wides, hards] }
   crm: { topics: [customers, shop-events, invoices] }
   web: { topics: [clicks, clicks-and-orders] }
@@ -118,4 +132,6 @@ processors:
       others: { from: rest, sink: journal }
 
 consumers:
+  neighbour: { topics: [stock-ints, stock-bytes, stock-choices], produces: [stock-places] }
+  batcher: { topics: [stock-places], batch: 10 }
   mailer: { topics: [customers, shop-events, clicks, journal, invoices, legacies, wides, hards-too, awkwards-too] }

@@ -46,9 +46,10 @@ impl Cluster {
         self.brokers.name
     }
 
-    /// The environment variables that connect a service to this cluster.
-    pub(crate) fn environment(&self) -> [(&'static str, String); 2] {
+    /// The environment variables that connect a service to this cluster, and make it compress as the baseline does.
+    pub(crate) fn environment(&self) -> [(&'static str, String); 3] {
         [
+            ("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "lz4".to_owned()),
             ("TOPOLOGY_BOOTSTRAP_SERVERS", remote::kafka(&self.brokers.servers)),
             ("TOPOLOGY_SCHEMA_REGISTRY_URL", remote::http(&self.registry.url)),
         ]

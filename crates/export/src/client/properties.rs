@@ -1,9 +1,10 @@
 //! Renders client settings as librdkafka or Java properties.
 
-use topology::internal::ir::{Side, SubjectNameStrategy};
+use topology::internal::ir::{Assignor, Side, SubjectNameStrategy};
 
 use super::{
-    ClientSettings, Property, Role, consumer, largest_record, librdkafka_producer, owned, transactional_id_prefix,
+    ClientSettings, Property, Role, compression, consumer, largest_record, librdkafka_producer, owned,
+    transactional_id_prefix,
 };
 
 impl ClientSettings<'_> {
@@ -19,10 +20,10 @@ impl ClientSettings<'_> {
         notes.extend(
             registry.properties.iter().map(|(name, value)| format!("Set {name}={value} on the registry client.")),
         );
-        notes.extend([cluster.notes, registry.notes].concat());
+        notes.extend([cluster.notes, registry.notes, self.librdkafka_partitioner_notes()].concat());
         let mut properties = [self.connection(), cluster.properties].concat();
         if self.has(Role::Consumer) {
-            properties.extend(consumer(self.service));
+            properties.extend(consumer(self.service, Assignor::as_str));
         }
         if self.has(Role::Producer) {
             properties.extend(librdkafka_producer(self.topology, self.service));
@@ -37,12 +38,18 @@ impl ClientSettings<'_> {
         let mut notes = [self.notes(), login.notes].concat();
         let mut properties = [self.connection(), login.properties].concat();
         if self.has(Role::Consumer) {
-            properties.extend(consumer(self.service));
+            properties.extend(consumer(self.service, Assignor::java_class));
         }
         if self.has(Role::Producer) {
             // The default partitioner hashes keys with murmur2.
             let producer = [("partitioner.ignore.keys", "false"), ("enable.idempotence", "true"), ("acks", "all")];
             properties.extend(owned(&producer));
+            properties.extend(compression(self.topology, self.service));
+            notes.extend(self.crc32_outputs().into_iter().map(|topic| {
+                format!(
+                    "Set the partition of each record of {topic} to the CRC32 of its key modulo the partition count."
+                )
+            }));
             properties.extend(
                 largest_record(self.topology, self.service).map(|bytes| ("max.request.size", bytes.to_string())),
             );
@@ -72,7 +79,19 @@ impl ClientSettings<'_> {
         }
         for topic in self.topics() {
             for side in [Side::Key, Side::Value].into_iter().filter(|side| topic.is_unframed(*side)) {
-                notes.push(format!("A {} of {} is plain JSON, without a schema id.", side.as_str(), topic.name));
+                let is_message = side == Side::Value && self.topology.plain_message(topic).is_some();
+                let format = if is_message { "Protobuf" } else { "JSON" };
+                notes.push(format!("A {} of {} is plain {format}, without a schema id.", side.as_str(), topic.name));
+            }
+            let schemas = self.topology.schemas_of(topic.value.value);
+            for schema in schemas.iter().copied().map(Some).chain(schemas.is_empty().then_some(None)) {
+                let kind = schema
+                    .filter(|_| schemas.len() > 1)
+                    .map(|id| format!(" with schema {}", self.topology[id].name))
+                    .unwrap_or_default();
+                for (name, text) in self.topology.constant_headers(topic, schema) {
+                    notes.push(format!("A value of {}{kind} has the header {name}: {text}", topic.name));
+                }
             }
             for side in [Side::Key, Side::Value] {
                 let subjects = self.subjects(topic, side).into_iter();

@@ -1,10 +1,12 @@
 //! Decodes the key and the value of a record with the types that the manifest declares.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use records::decode::{Decoder, Part, Schemas};
 use records::document::document;
 use records::internal::{Described, RecordTypes, describe};
 use records::{Payload, Record};
-use serde_json::Value;
+use serde_json::{Value, json};
 use topology::internal::ir::{self, Side};
 
 use super::{ClusterContext, payload};
@@ -43,7 +45,19 @@ impl Decoded {
         let Described { key, value, mut document } = describe(record, context.types(record), decoder)?;
         let topic = context.manifest().zip(context.origin(record));
         let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
-        let value_type = if has_several { decoder.value_type(record, context.types(record))? } else { None };
+        let value_type = match topic {
+            Some((topology, topic)) if topology.type_header(topic).is_some() => {
+                let last = |name: &str| record.headers.iter().rfind(|it| it.name == name.as_bytes())?.value.as_deref();
+                let schema = topology.schema_by_header(topic, last);
+                if let (None, Some(bytes), Some(header)) = (schema, &record.value, topology.type_header(topic)) {
+                    let reason = format!("the header `{header}` is missing, or names no type of the topic");
+                    document["unreadable"]["value"] = json!({ "reason": reason, "bytes": BASE64.encode(bytes) });
+                }
+                schema.and_then(|schema| super::simple_name(topology, schema))
+            }
+            _ if has_several => decoder.value_type(record, context.types(record))?,
+            _ => None,
+        };
         if let Some(name) = &value_type {
             document[VALUE_TYPE] = name.as_str().into();
         }
@@ -60,14 +74,30 @@ impl Decoded {
     }
 }
 
+/// Gives a decoder the schemas of the topics of plain Protobuf, which no record names.
+pub(crate) fn declare_messages<S: Schemas>(topology: &ir::Topology, decoder: &mut Decoder<S>) {
+    for topic in &topology.topics {
+        if let Some(ir::Schema { document, kind: ir::SchemaKind::Protobuf { message, .. }, .. }) =
+            topology.plain_message(topic)
+        {
+            decoder.declare_message(topic.name.as_str(), document, message);
+        }
+    }
+}
+
 impl ClusterContext {
-    /// A decoder that knows which topics have plain JSON keys.
+    /// A decoder that knows which topics have plain JSON keys or plain Protobuf values.
     pub(crate) fn decoder<S: Schemas>(&self, schemas: S) -> Decoder<S> {
         let topics = self
             .manifest()
             .into_iter()
             .flat_map(|topology| topology.existing_topics().filter(move |topic| topic.is_unframed(Side::Key)));
-        Decoder::new(schemas).with_unframed_keys(topics.map(|topic| topic.name.to_string()).collect())
+        let mut decoder =
+            Decoder::new(schemas).with_unframed_keys(topics.map(|topic| topic.name.to_string()).collect());
+        if let Some(topology) = self.manifest() {
+            declare_messages(topology, &mut decoder);
+        }
+        decoder
     }
 
     /// What the manifest declares about a record. A dead letter has the types of its original topic.
@@ -77,7 +107,7 @@ impl ClusterContext {
             topic: original_topic(record).unwrap_or(&record.place.topic),
             key: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Key)),
             value: origin.map_or(Payload::Unknown, |topic| payload(topic, Side::Value)),
-            requires_key: own.is_some_and(|topic| !self.allows_null(topic.key.value)),
+            requires_key: own.is_some_and(|topic| !self.allows_null(topic.key.value) && !topic.has_null_keys()),
             requires_value: own.is_some_and(|topic| !self.allows_null(topic.value.value) && !topic.tombstones),
             is_unframed: origin.is_some_and(|topic| topic.is_unframed(Side::Value)),
         }

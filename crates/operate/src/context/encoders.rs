@@ -2,6 +2,8 @@
 //!
 //! The bytes of a key decide its partition and its compaction, so a key also gets the encoding of generated services.
 
+mod headers;
+
 use std::collections::BTreeMap;
 
 use provision::internal::Desired;
@@ -26,6 +28,8 @@ pub struct Encoders {
     choices: Vec<Choice>,
     /// The subjects in which the manifest's schema is not registered yet. Their latest version is used instead.
     unapplied: Vec<String>,
+    /// The header that names the type of a value, which is the first header of each choice.
+    type_header: Option<String>,
 }
 
 /// The encoder for one of the types that the topic allows.
@@ -36,6 +40,8 @@ struct Choice {
     name: Option<String>,
     encoder: Encoder,
     encoding: Encoding,
+    /// The names and values of the constant headers of its values.
+    headers: Vec<(String, String)>,
 }
 
 /// Which of the encodings that a format allows is written.
@@ -55,7 +61,13 @@ impl Encoding {
 
 impl Choice {
     fn plain(payload: Payload) -> Self {
-        Self { subject: String::new(), name: None, encoder: Encoder::plain(payload), encoding: Encoding::AsGiven }
+        Self {
+            subject: String::new(),
+            name: None,
+            encoder: Encoder::plain(payload),
+            encoding: Encoding::AsGiven,
+            headers: Vec::new(),
+        }
     }
 
     fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
@@ -84,7 +96,7 @@ impl Encoders {
                 // Its producers are unknown, so the input decides the bytes where it can.
                 let is_canonical = side == Side::Key && encoder.is_protobuf();
                 let encoding = if is_canonical { Encoding::Canonical(None) } else { Encoding::AsGiven };
-                Choice { subject, name: None, encoder, encoding }
+                Choice { subject, name: None, encoder, encoding, headers: Vec::new() }
             });
             let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
             return Ok(Self::of(vec![choice]));
@@ -111,13 +123,13 @@ impl Encoders {
             if !is_declared && desired.subjects.contains_key(subject.as_str()) {
                 unapplied.push(subject.clone());
             }
-            choices.push(Choice { subject, name, encoder, encoding });
+            choices.push(Choice { subject, name, encoder, encoding, headers: Vec::new() });
         }
-        Ok(Self { choices, unapplied })
+        Ok(Self { unapplied, ..Self::of(choices) })
     }
 
     fn of(choices: Vec<Choice>) -> Self {
-        Self { choices, unapplied: Vec::new() }
+        Self { choices, unapplied: Vec::new(), type_header: None }
     }
 
     pub(crate) fn unapplied(&self) -> &[String] {
@@ -143,6 +155,7 @@ impl Encoders {
                 name: simple_name(topology, schema),
                 encoder,
                 encoding: Encoding::of(topology, schema, side),
+                headers: Vec::new(),
             })
         };
         let mut choices: Vec<_> = named.map(choice).collect::<Result<_, ValidationError>>()?;
@@ -235,11 +248,13 @@ impl Encoders {
         if value.is_null() {
             return Ok(None);
         }
+        self.require_named_type(value)?;
         self.first(value, Choice::write).map(Some)
     }
 
     /// Like [`write`](Self::write), but accepts every key that matches its schema, and does not make it canonical.
     pub(crate) fn write_as_given(&self, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
+        self.require_named_type(value)?;
         (!value.is_null()).then(|| self.first(value, |choice, value| choice.encoder.write(value))).transpose()
     }
 
@@ -275,7 +290,9 @@ impl Encoders {
 
     /// Generates a sample value.
     pub fn sample(&self, name: &str, rng: &mut Rng) -> Result<Value, ValidationError> {
-        rng.one_of(&self.choices).encoder.sample(name, rng)
+        let choice = rng.one_of(&self.choices);
+        let value = choice.encoder.sample(name, rng)?;
+        Ok(if self.type_header.is_some() { choice.naming(&value) } else { value })
     }
 
     /// Whether the type is a plain string.

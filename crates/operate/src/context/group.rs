@@ -163,18 +163,18 @@ impl ClusterContext {
         }
     }
 
-    /// Fails for a service without generated code, because it reads no retry topic, even if an earlier version of the
-    /// service left one behind.
+    /// Fails for a service without generated code and without a dead-letter queue, because it reads no retry topic,
+    /// even if an earlier version of the service left one behind.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
-        let mut others = self.services().iter().filter(|service| !service.has_generated_code());
+        let mut others = self.services().iter().filter(|service| {
+            !service.has_generated_code() && service.reading().is_none_or(|reading| reading.failure_names().is_empty())
+        });
         let is_sink = self.manifest().is_some_and(|topology| topology.connector(name).is_some());
         if !is_sink && others.all(|service| service.name.as_str() != name) {
             return Ok(());
         }
-        Err(Failure::usage(format!(
-            "cannot replay single records for `{name}`: only generated services read a retry topic"
-        ))
-        .help(format!("rewind its offsets with `topology replay {name} --from POINT`, without `--to`")))
+        Err(Failure::usage(format!("cannot replay single records for `{name}`: it reads no retry topic"))
+            .help(format!("rewind its offsets with `topology replay {name} --from POINT`, without `--to`")))
     }
 
     /// Whether a group belongs to a stateful processor.

@@ -108,7 +108,8 @@ impl<'a> RecordDecoder<'a> {
     /// Adds the field `tried`, which lists the decoding attempts, to each unreadable key or value in `document`.
     pub(super) fn add_attempts(&self, record: &Record, document: &mut Value) {
         let (types, chosen) = (self.types(record), self.decoder.deserializers());
-        let is_json = types.is_unframed && chosen.value == Deserializer::Auto;
+        let is_json =
+            types.is_unframed && chosen.value == Deserializer::Auto && !self.decoder.has_declared_message(types.topic);
         let of_value = if is_json { Deserializer::Json } else { chosen.value };
         let of_key = if self.decoder.reads_unframed_keys(types.topic) { Deserializer::Json } else { chosen.key };
         let sides = [("key", of_key, types.key, &record.key), ("value", of_value, types.value, &record.value)];

@@ -1,4 +1,5 @@
-//! Adds a risk for each topic with records whose keys get other bytes, or whose values get another framing.
+//! Adds a risk for each topic with records whose keys get other bytes or another partitioner, or whose values get
+//! another framing.
 //!
 //! Many such changes have no step, such as a return to an earlier version or a change from `string` to `long`, and an
 //! adopted topic has no earlier declaration. The declaration is therefore compared with the records themselves. The
@@ -6,6 +7,7 @@
 
 mod recent;
 mod comparison;
+mod partitioner;
 pub(crate) mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +39,8 @@ struct Candidate<'t> {
 
 /// Finds the last records of the topics that [`check`] may need. Runs beside the observation that opens the connection.
 pub(super) async fn locate(topology: &Topology, connection: &Connection) -> TopicTails {
-    let topics: BTreeSet<&str> = decided_sides(topology).into_iter().flat_map(|(topic, _)| names(topic)).collect();
+    let mut topics: BTreeSet<&str> = decided_sides(topology).into_iter().flat_map(|(topic, _)| names(topic)).collect();
+    topics.extend(partitioner::decided_topics(topology).into_iter().map(|topic| topic.name.as_str()));
     let mut topics = topics.into_iter().map(str::to_owned).collect();
     retain_existing_topics(connection, &mut topics).await;
     TopicTails::locate(LogClient::new(connection), &topics, Depth::SHALLOW).await
@@ -50,7 +53,9 @@ pub(super) async fn check(
     plan: &mut Plan,
 ) {
     let mut candidates = candidates(topology, observed, plan);
-    let shallow = tails.read(sources(&candidates)).await;
+    let mut placed = partitioner::decided_topics(topology);
+    placed.retain(|topic| observed.topics.get(topic.name.as_str()).is_some_and(|found| found.partitions > 1));
+    let shallow = tails.read(sources(&candidates, &placed)).await;
     if shallow.is_empty() {
         return;
     }
@@ -60,16 +65,19 @@ pub(super) async fn check(
     }
     let comparison = comparison(topology, (observed, pinned), connection, plan);
     blocking(|| candidates.retain(|candidate| candidate.is_doubtful(&comparison, &shallow)));
-    let full = recent::read(&tails.client, sources(&candidates), Depth::FULL).await;
+    placed.retain(|topic| partitioner::is_doubtful(topic, observed, &shallow));
+    let full = recent::read(&tails.client, sources(&candidates, &placed), Depth::FULL).await;
     let risks = candidates.into_iter().filter_map(|candidate| {
         let records = full.get(candidate.source)?;
         let records = if records.is_empty() { shallow.get(candidate.source)? } else { records };
         let change = comparison.change(candidate.topic, candidate.side, records)?;
-        Some((candidate, change.step, candidate.risk(&comparison, &change, records)))
+        Some((candidate.topic, candidate.side, change.step, candidate.risk(&comparison, &change, records)))
     });
-    let risks: Vec<_> = blocking(|| risks.collect());
+    let moved =
+        placed.iter().filter_map(|topic| Some((*topic, Side::Key, None, partitioner::risk(topic, observed, &full)?)));
+    let risks: Vec<_> = blocking(|| risks.chain(moved).collect());
     drop(comparison);
-    for (Candidate { topic, side, .. }, step, risk) in risks {
+    for (topic, side, step, risk) in risks {
         if let Some(step) = step {
             plan.steps[step].risks.push(risk);
         } else if !allows_encoding_change(topology, topic) {
@@ -116,8 +124,10 @@ fn decided_sides(topology: &Topology) -> Vec<(&Topic, Side)> {
     found
 }
 
-fn sources(candidates: &[Candidate<'_>]) -> Vec<String> {
-    let names: BTreeSet<&str> = candidates.iter().map(|candidate| candidate.source).collect();
+/// The topics to read, for these candidates and for the partitioners of `placed`.
+fn sources(candidates: &[Candidate<'_>], placed: &[&Topic]) -> Vec<String> {
+    let placed = placed.iter().map(|topic| topic.name.as_str());
+    let names: BTreeSet<&str> = candidates.iter().map(|candidate| candidate.source).chain(placed).collect();
     names.into_iter().map(str::to_owned).collect()
 }
 

@@ -10,11 +10,11 @@ use provision::Connection;
 use provision::internal::Observed;
 use provision::plan::Problem;
 use records::Record;
-use records::partitioner::partition_of;
 use topology::internal::ir::{Input, Operation, Part, Processor, Service, Start, Topic, Topology};
 
 use super::sample;
 use crate::log::backlog;
+use crate::operations::context::key_placement::partition_by;
 
 /// If this many keys match an earlier partition count, the chance of a coincidence is below one in a million.
 const MIN_KEYS: usize = 32;
@@ -28,7 +28,7 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
             let (name, Some(found)) = (topic.name.as_str(), observed.topics.get(topic.name.as_str())) else { continue };
             let count = i32::try_from(found.partitions.max(topic.partitions.value.get())).unwrap_or(i32::MAX);
             let sample = sample::first_records(name, observed, connection).await;
-            let Some(earlier) = earlier_count(&sample, count) else { continue };
+            let Some(earlier) = earlier_count(topic, &sample, count) else { continue };
             // Only a group without committed offsets reads the old records. If the offsets are unknown, do not block.
             let committed = backlog::committed(&processor.reading.group, connection).await;
             if committed.is_ok_and(|committed| committed.keys().all(|(topic, _)| topic != name)) {
@@ -63,7 +63,8 @@ fn new_sources<'t>(
 }
 
 /// Infers the earlier partition count from the first records. `None` unless some of their keys have moved since.
-fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
+fn earlier_count(topic: &Topic, sample: &Sample, count: i32) -> Option<i32> {
+    let partition_of = |key: &[u8], count: i32| partition_by(topic.partitioner(), key, count);
     let keys = |partition: i32| sample.get(&partition).into_iter().flatten().filter_map(|record| record.key.as_deref());
     let placed_by = |count: i32| {
         let first =
@@ -72,12 +73,12 @@ fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
     };
     let (earlier, old) = (1..count).map(placed_by).max_by_key(|(_, old)| old.len())?;
     let mut moved = old.iter().filter(|key| partition_of(key, count) != partition_of(key, earlier)).peekable();
-    // Any partitioner matches an earlier count of 1, so in that case check the other partitions for murmur2.
+    // Any partitioner matches an earlier count of 1, so in that case check the other partitions too.
     let mut added = sample.range(1..).flat_map(|(&own, _)| keys(own).map(move |key| (key, own))).peekable();
-    let is_murmur2 =
+    let is_hashed =
         earlier > 1 || (added.peek().is_some() && added.all(|(key, own)| partition_of(key, count) == Some(own)));
     let is_split = |key: &&[u8]| partition_of(key, count).is_some_and(|new| keys(new).any(|other| other == *key));
-    (is_murmur2 && moved.peek().is_some() && (old.len() >= MIN_KEYS || moved.any(is_split))).then_some(earlier)
+    (is_hashed && moved.peek().is_some() && (old.len() >= MIN_KEYS || moved.any(is_split))).then_some(earlier)
 }
 
 fn problem(service: &Service, topic: &str, (earlier, count): (i32, i32)) -> Problem {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use codec::placement::{self, Placement};
 use records::Record;
-use records::partitioner::partition_of;
 use records::partitions::PartitionId;
 use records::read::Range;
 use schema::internal::CollectMap as _;
@@ -14,6 +13,7 @@ use topology::internal::ir::{Input, Service, Topology};
 
 use crate::failure::Failure;
 use crate::offsets::Offsets;
+use crate::operations::context::key_placement::partition_by;
 use crate::operations::context::{ClusterContext, Group};
 use crate::{interrupt, log};
 
@@ -34,7 +34,7 @@ pub(super) fn check(
         let Some(changelog) = changelog else { continue };
         for input in &part.inputs {
             let Input::Topic(topic, _) = input else { continue };
-            let topic = topology[*topic].name.as_str();
+            let (topic, partitioner) = (topology[*topic].name.as_str(), topology[*topic].partitioner());
             let partitions = group.positions.iter().filter(|((name, _), _)| name == topic);
             let count = i32::try_from(partitions.clone().count()).unwrap_or(i32::MAX);
             let ranges = partitions.filter_map(|(partition, position)| {
@@ -42,7 +42,7 @@ pub(super) fn check(
                 Some((partition.clone(), Range { from, to: Some(position.bounds.end.min(from + SAMPLE_OFFSETS)) }))
             });
             let is_misplaced = |record: &Record| {
-                let own = record.key.as_ref().and_then(|key| partition_of(key, count));
+                let own = record.key.as_ref().and_then(|key| partition_by(partitioner, key, count));
                 own.is_some_and(|own| own != record.place.partition)
             };
             // Misplaced records alone prove nothing: a topic that has not grown may have a custom partitioner.

@@ -10,7 +10,7 @@ use records::validation::ValidationError;
 use schema::Document;
 use schema::internal::CollectMap as _;
 use serde_json::Value;
-use topology::internal::ir::{Datum, Side, TopicId, Topology};
+use topology::internal::ir::{Datum, Partitioner, Side, TopicId, Topology};
 
 use crate::failure::Failure;
 use crate::operations::context::{self, Encoders};
@@ -31,6 +31,7 @@ struct Codec {
     encoders: Encoders,
     payload: Payload,
     is_unframed: bool,
+    partitioner: Partitioner,
 }
 
 /// The schemas of the manifest, by id.
@@ -60,7 +61,8 @@ impl TopicCodecs {
         let documents = subjects
             .iter()
             .filter_map(|subject| Some((ids[&subject.name], Document::clone(&topology[subject.schema?].document))));
-        let decoder = Decoder::new(DeclaredSchemas(documents.collect_map()));
+        let mut decoder = Decoder::new(DeclaredSchemas(documents.collect_map()));
+        context::decoded::declare_messages(topology, &mut decoder);
         let names = subjects
             .iter()
             .filter_map(|subject| Some((ids[&subject.name], context::simple_name(topology, subject.schema?)?)));
@@ -75,9 +77,10 @@ impl TopicCodecs {
                             .because(&error)
                     })?;
                     Ok::<_, Failure>(Codec {
-                        encoders,
+                        encoders: if side == Side::Value { encoders.with_headers(topology, topic) } else { encoders },
                         payload: context::payload(topic, side),
                         is_unframed: topic.is_unframed(side),
+                        partitioner: topic.partitioner(),
                     })
                 };
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));
@@ -88,6 +91,10 @@ impl TopicCodecs {
 
     fn codec(&self, topic: TopicId, side: Side) -> &Codec {
         &self.topics[&topic].1[usize::from(side == Side::Value)]
+    }
+
+    pub(super) fn partitioner(&self, topic: TopicId) -> Partitioner {
+        self.codec(topic, Side::Key).partitioner
     }
 
     pub(super) fn name(&self, topic: TopicId) -> &str {
@@ -126,8 +133,17 @@ impl TopicCodecs {
         self.codec(topic, Side::Value).encoders.named(value)
     }
 
-    /// The record name of an encoded value.
-    pub(super) fn name_of(&self, bytes: &[u8]) -> Option<&str> {
+    /// The constant headers of a value.
+    pub(super) fn headers(&self, topic: TopicId, value: &Value) -> Vec<(String, String)> {
+        self.codec(topic, Side::Value).encoders.headers(value)
+    }
+
+    /// The record name of an encoded value with these headers.
+    pub(super) fn name_of(&self, topic: TopicId, bytes: &[u8], headers: &[(String, String)]) -> Option<&str> {
+        let codec = self.codec(topic, Side::Value);
+        if codec.is_unframed {
+            return codec.encoders.name_by_type_header(headers);
+        }
         let id = bytes.split_first_chunk::<5>()?.0;
         self.names.get(&u32::from_be_bytes([id[1], id[2], id[3], id[4]])).map(String::as_str)
     }
@@ -135,8 +151,11 @@ impl TopicCodecs {
     /// Decodes bytes. Unreadable bytes become a string with the reason.
     pub(super) fn read(&mut self, topic: TopicId, side: Side, bytes: Option<&[u8]>) -> Value {
         let Codec { payload, is_unframed, .. } = *self.codec(topic, side);
-        let Ok(part) =
-            if is_unframed { Ok(self.decoder.read_unframed(bytes)) } else { self.decoder.read(payload, bytes) };
+        let Ok(part) = match side {
+            _ if !is_unframed => self.decoder.read(payload, bytes),
+            Side::Key => Ok(self.decoder.read_unframed(bytes)),
+            Side::Value => Ok(self.decoder.read_unframed_value(self.name(topic), bytes)),
+        };
         match part {
             Part::Unreadable { reason, .. } => format!("unreadable: {reason}").into(),
             part => part.value().clone(),

@@ -347,7 +347,11 @@ impl ActualRecord {
         Self {
             key: codecs.read(topic, Side::Key, record.key.as_deref()),
             value: codecs.read(topic, Side::Value, record.value.as_deref()),
-            name: record.value.as_deref().and_then(|bytes| codecs.name_of(bytes)).map(str::to_owned),
+            name: record
+                .value
+                .as_deref()
+                .and_then(|bytes| codecs.name_of(topic, bytes, &record.headers))
+                .map(str::to_owned),
             timestamp: record.timestamp,
             error: record.header("topology-error").to_owned(),
             headers: record.headers.clone(),

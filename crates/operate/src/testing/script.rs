@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use records::partitioner::partition_of;
 use serde_json::{Value, json};
 use topology::internal::ir::{GivenRecord, Service, Side, Step, Test, Then};
 
 use super::codecs::TopicCodecs;
 use crate::failure::Failure;
+use crate::operations::context::key_placement::partition_by;
 
 /// The header that marks an input record with its step number. It survives repartition topics, so a dead letter can be
 /// traced to its input even if the failure happens in a later step.
@@ -118,9 +118,17 @@ fn document(
     };
     let (key, value) = (bytes(Side::Key, record.key.as_ref())?, bytes(Side::Value, Some(&record.value))?);
     let count = counts.get(codecs.name(topic)).and_then(|count| i32::try_from(*count).ok()).unwrap_or(1);
-    let by_key = key.as_deref().filter(|_| !record.names_partition).and_then(|key| partition_of(key, count));
+    let by_key = key
+        .as_deref()
+        .filter(|_| !record.names_partition)
+        .and_then(|key| partition_by(codecs.partitioner(topic), key, count));
     let mark = step.map(|step| (STEP_HEADER.to_owned(), step.to_string()));
-    let headers = record.headers.iter().chain(&mark).map(|(name, text)| [name, text].map(|part| BASE64.encode(part)));
+    let constants = codecs.headers(topic, &codecs.value(topic, Side::Value, &record.value));
+    let headers = constants
+        .iter()
+        .chain(&record.headers)
+        .chain(&mark)
+        .map(|(name, text)| [name, text].map(|part| BASE64.encode(part)));
     Ok(json!({
         "topic": codecs.name(topic),
         "partition": by_key.unwrap_or(record.partition),

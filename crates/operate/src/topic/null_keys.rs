@@ -3,7 +3,7 @@
 //! Only generated services are known to fail on such a record. Other programs and connectors may accept it.
 
 use provision::ClusterPoller;
-use topology::internal::ir::{Payload, Service, TopicId};
+use topology::internal::ir::{Payload, Service, TopicId, Topology};
 
 use crate::interrupt;
 use crate::operations::context::ClusterContext;
@@ -15,9 +15,11 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
     if topic.tombstones {
         return Some(format!("`{name}` is compacted"));
     }
-    let fails = |service: &&Service| decodes_keys(service, id) && topology.null_key_encoding(service, id).is_none();
+    let fails =
+        |service: &&Service| requires_keys(topology, service, id) && topology.null_key_encoding(service, id).is_none();
     if let Some(reader) = topology.services.iter().filter(|service| service.has_generated_code()).find(fails) {
-        return Some(format!("{} `{}` would treat it as a poison record", reader.noun(), reader.name));
+        let unless = if reader.processor().is_none() { ", because the topic lacks `null_keys: true`" } else { "" };
+        return Some(format!("{} `{}` would treat it as a poison record{unless}", reader.noun(), reader.name));
     }
     match interrupt::block_on(async { Ok(Box::pin(is_compacted(context, name)).await) }) {
         Ok(is_compacted) => is_compacted.then(|| format!("`{name}` is compacted on the cluster")),
@@ -25,12 +27,15 @@ pub(super) fn refusal(context: &ClusterContext, name: &str) -> Option<String> {
     }
 }
 
-/// Whether a service's generated code decodes the keys of a topic.
-fn decodes_keys(service: &Service, topic: TopicId) -> bool {
-    let Some(processor) = service.processor() else { return service.reads().any(|input| input.value == topic) };
+/// Whether a service's generated code needs a key in each record of a topic.
+fn requires_keys(topology: &Topology, service: &Service, topic: TopicId) -> bool {
+    let Some(processor) = service.processor() else {
+        return !topology[topic].has_null_keys() && service.reads().any(|input| input.value == topic);
+    };
     // An aggregate reads its own events when it is rebuilt.
     let is_event_log = service.is_aggregate() && service.writes().next().is_some_and(|events| events.value == topic);
-    let flow = processor.without_unused_keys().flow;
+    let processor = processor.without_unused_keys();
+    let flow = processor.without_keys(&topology.optional_keys(&processor)).flow;
     let mut sources = flow.iter().filter(|stage| stage.operation.source().is_some_and(|input| input.value == topic));
     is_event_log || sources.any(|stage| stage.key != Payload::Nothing)
 }

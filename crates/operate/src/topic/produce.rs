@@ -9,7 +9,7 @@ use records::headers::Header;
 use records::internal::{FORBIDDEN_NULL, SchemaHeader, original_bytes, original_headers};
 use records::sample::Rng;
 use records::validation::ValidationError;
-use records::{NewRecord, Place, Writer, timestamp};
+use records::{NewRecord, Place, timestamp};
 use serde::Serialize;
 use serde_json::{Value, json};
 use topology::internal::ir::{Payload, Side};
@@ -86,6 +86,10 @@ impl<'a> TopicProducer<'a> {
         }
         let keys = Encoders::find(context, options.topic, Side::Key)?;
         let values = Encoders::find(context, options.topic, Side::Value)?;
+        let values = match context.manifest().zip(context.declared_topic(options.topic)) {
+            Some((topology, topic)) => values.with_headers(topology, topic),
+            None => values,
+        };
         Ok(Self { context, options, keys, values, null_key_refusal: OnceLock::new() })
     }
 
@@ -156,13 +160,18 @@ impl<'a> TopicProducer<'a> {
         let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
         let [key, value] = draft.bytes.clone();
         let key = key.map_or_else(|| self.encode_key(draft), |bytes| Ok(Some(bytes)));
+        let given: Vec<Header> = draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect();
+        let typed = self.values.typed_by(&draft.value, &given)?;
+        let content = typed.as_ref().unwrap_or(&draft.value);
+        let mut constants = self.values.headers(content);
+        constants.retain(|(name, _)| given.iter().all(|header| header.name != name.as_bytes()));
         Ok(NewRecord {
             topic: topic.to_owned(),
             partition,
             timestamp: timestamp.or(draft.timestamp),
             key: key.map_err(|error| ValidationError::new(format!("the key: {error}")))?,
-            value: value.map_or_else(|| self.values.write(&draft.value), |bytes| Ok(Some(bytes)))?,
-            headers: draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect(),
+            value: value.map_or_else(|| self.values.write(content), |bytes| Ok(Some(bytes)))?,
+            headers: constants.into_iter().map(header).chain(given).collect(),
         })
     }
 
@@ -209,7 +218,8 @@ impl<'a> TopicProducer<'a> {
         }
         // A caller that skips `require_key` intends its null keys.
         let is_checked = self.null_key_refusal.get().is_some();
-        let allows_null_key = declared.is_some_and(|topic| self.context.allows_null(topic.key.value));
+        let allows_null_key =
+            declared.is_some_and(|topic| topic.has_null_keys() || self.context.allows_null(topic.key.value));
         if is_checked && !allows_null_key && records.iter().any(|record| self.lacks_key(record)) {
             warnings.push(format!(
                 "`{topic}` declares a key, so a reader that expects one may fail on a record without a key"
@@ -232,7 +242,10 @@ impl<'a> TopicProducer<'a> {
 
     /// Writes records, and calls `each` in their order as they are acknowledged.
     pub fn write(&self, records: &[NewRecord], mut each: impl FnMut(Acknowledgement)) -> Result<(), Failure> {
-        let (writer, mut count) = (Writer::connect(&self.context.cluster)?, 0);
+        let declared = self.context.declared_topic(self.options.topic);
+        let mut properties = Vec::from_iter(declared.map(|topic| ("partitioner", topic.partitioner().librdkafka())));
+        properties.extend(declared.and_then(|topic| Some(("compression.type", topic.compression?.as_str()))));
+        let (writer, mut count) = (records::internal::writer_with(&self.context.cluster, &properties)?, 0);
         let acknowledged = |place| {
             count += 1;
             each(Acknowledgement(place));

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use topology::internal::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
-use topology::internal::ir::{Access, Cluster, Credentials, Environment, Quota, Side, Topology};
+use topology::internal::ir::{Access, Cluster, Credentials, Environment, Quota, Registry, Side, Topology};
 use topology::name::{PrincipalName, TopicName, UserName};
 use topology::platform::Platform;
 use topology::source::{Location, Sources};
@@ -243,6 +243,13 @@ impl Desired {
         let mut desired =
             Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
         desired.connectors = DesiredConnector::all(topology);
+        // The subjects of plain JSON only let a registry check changes.
+        if matches!(environment.registry, Registry::Absent)
+            && !topology.declares_subjects()
+            && topology.user_of_schema_ids().is_none()
+        {
+            desired.subjects.clear();
+        }
         if !matches!(environment.cluster, Cluster::Embedded(_)) {
             return desired;
         }

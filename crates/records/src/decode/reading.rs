@@ -33,7 +33,7 @@ pub(crate) struct Reading {
     pub(crate) schema: Option<u32>,
     /// The position of that schema in the decoder's cache.
     pub(super) cached_at: Option<usize>,
-    /// If a header names the schema, its message indexes. The bytes then have no prefix.
+    /// If a header or the manifest names the schema, its message indexes. The bytes then have no prefix.
     pub(super) header_indexes: Option<Vec<u8>>,
     /// A Protobuf message, which can be validated only by decoding it.
     pub(crate) message: Option<protobuf::Message>,
@@ -120,9 +120,16 @@ impl<S: Schemas> Decoder<S> {
             return Ok(Reading::of(Format::PartialAggregate));
         }
         if self.deserializers.value == Deserializer::Auto && types.is_unframed {
-            return Ok(Reading::unframed(bytes));
+            return Ok(self.unframed_reading(types.topic, bytes));
         }
         self.part_reading(record, types.value, Slot::Value(Some(types.topic)), bytes)
+    }
+
+    /// The reading of a value without a schema id: the declared Protobuf message, or else JSON.
+    pub(super) fn unframed_reading(&self, topic: &str, bytes: &[u8]) -> Reading {
+        let Some((position, indexes)) = self.unframed_messages.get(topic) else { return Reading::unframed(bytes) };
+        let reading = self.cached_reading(*position, &[indexes, bytes].concat());
+        Reading { schema: None, header_indexes: Some(indexes.clone()), ..reading }
     }
 
     /// Reads a key or a value, whose schema a header may name.
@@ -248,6 +255,10 @@ impl<S: Schemas> Decoder<S> {
 
     fn with_schema(&mut self, slot: Slot<'_>, id: SchemaId, payload: &[u8]) -> Result<Reading, S::Error> {
         let position = self.cache.load(&mut self.schemas, slot, id)?;
+        Ok(self.cached_reading(position, payload))
+    }
+
+    fn cached_reading(&self, position: usize, payload: &[u8]) -> Reading {
         let entry = self.cache.entries[position].as_ref();
         let read = match entry.map(|(_, schema)| schema) {
             Ok(Schema::Avro { codec, .. }) if Encoded::new(codec, payload).is_valid() => Ok((Format::Avro, None)),
@@ -258,12 +269,12 @@ impl<S: Schemas> Decoder<S> {
             Ok(Schema::Json { .. }) => validate_json(payload).map(|()| (Format::JsonSchema, None)),
             Err(reason) => Err(ValidationError::new(reason.as_str())),
         };
-        Ok(read.map_or_else(Reading::failed, |(format, message)| Reading {
+        read.map_or_else(Reading::failed, |(format, message)| Reading {
             schema: entry.ok().map(|(id, _)| *id),
             cached_at: Some(position),
             message,
             ..Reading::of(format)
-        }))
+        })
     }
 }
 

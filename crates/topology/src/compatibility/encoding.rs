@@ -13,7 +13,7 @@ use schema::{Document, Format};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{
-    Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, Topology, subject_context,
+    Metadata, Payload, RuleSet, Schema, SchemaId, SchemaKind, Service, Side, Topic, TopicId, Topology, subject_context,
 };
 use crate::rule::Rule;
 
@@ -35,6 +35,9 @@ const REVERT: &str = "revert the change, or write to a new topic";
 
 /// The declared version of each reference, by its name and its subject.
 type ReferenceVersions<'t> = BTreeMap<(&'t str, String), Option<u32>>;
+
+/// Why keys move, and the remedy.
+type KeyChange = (&'static str, &'static str);
 
 /// A topic in one revision.
 type TopicRevision<'t> = (&'t Topology, &'t Topic);
@@ -74,18 +77,21 @@ fn message(schema: &Schema) -> &str {
 /// Compares two revisions that have corresponding environments selected.
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let existing = old.topics().filter(|(_, topic)| topic.exists);
-    let earlier: BTreeMap<_, _> = existing.map(|(id, topic)| (&topic.name, &old.as_declared()[id])).collect_map();
+    let earlier: BTreeMap<_, _> = existing.map(|(id, topic)| (&topic.name, id)).collect_map();
     let written: BTreeSet<_> = new.services.iter().flat_map(Service::writes).map(|topic| topic.value).collect();
     let mut found = Vec::new();
     for (id, topic) in new.topics().filter(|(_, topic)| topic.exists) {
-        let Some(&before) = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value)) else {
+        let Some(&old_id) = earlier.get(&topic.name).or_else(|| earlier.get(&topic.was.as_ref()?.value)) else {
             continue;
         };
-        let now = &new.as_declared()[id];
-        let keys = ["key", "key_version", "value", "subject_name_strategy", "external"];
+        let (now, before) = (&new.as_declared()[id], &old.as_declared()[old_id]);
+        let keys = ["key", "key_version", "partitioner", "value", "subject_name_strategy", "external"];
         let is_intact = new.damage.is_intact(now, &keys) && old.damage.is_intact(before, &keys);
         if is_intact && (now.external.is_none() || written.contains(&id)) {
-            found.extend(moved_keys((new.as_declared(), now), (old.as_declared(), before)));
+            let change = partitioner_change(now, (old, old_id)).or_else(|| {
+                key_change((new.as_declared(), now), (old.as_declared(), before), || new.has_stock_writer(id))
+            });
+            found.extend(change.map(|change| moved_keys(now, change)));
             found.extend(unframed_values(now, before));
             found.extend(lost_message((new.as_declared(), now), (old.as_declared(), before)));
         }
@@ -93,15 +99,24 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     found
 }
 
-fn moved_keys(now: TopicRevision<'_>, before: TopicRevision<'_>) -> Option<Diagnostic> {
-    let (cause, remedy) = key_change(now, before)?;
-    let (_, topic) = now;
+fn moved_keys(topic: &Topic, (cause, remedy): KeyChange) -> Diagnostic {
     let finding = RULE.finding(format!("keys of topic `{}` can move to other partitions", topic.name));
-    Some(finding.label(topic.key.location, cause).note(RULE.why).help(or_allow(remedy)))
+    finding.label(topic.key.location, cause).note(RULE.why).help(or_allow(remedy))
 }
 
-/// Why the bytes of keys change, and the remedy.
-fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -> Option<(&'static str, &'static str)> {
+/// The first `partitioner` of a topic that only stock clients have written states a fact, which `plan` verifies.
+fn partitioner_change(now: &Topic, (old, id): (&Topology, TopicId)) -> Option<KeyChange> {
+    let before = &old[id];
+    let is_changed =
+        now.partitioner() != before.partitioner() && (before.partitioner.is_some() || old.has_generated_writer(id));
+    is_changed.then_some(("the keys had another partitioner", REVERT))
+}
+
+fn key_change(
+    (new, now): TopicRevision<'_>,
+    (old, before): TopicRevision<'_>,
+    has_stock_writer: impl Fn() -> bool,
+) -> Option<KeyChange> {
     if matches!(before.key.value, Payload::Nothing | Payload::Bytes) || now.key.value == Payload::Bytes {
         return None;
     }
@@ -141,6 +156,10 @@ fn key_change((new, now): TopicRevision<'_>, (old, before): TopicRevision<'_>) -
     }
     match (before.key_version(), now.key_version()) {
         (Some(then), version) if version != Some(then) => Some(("`key_version` has changed", PIN)),
+        _ if !has_same_ids && has_stock_writer() => Some((
+            "this schema or a reference has changed, so it gets another id in a serializer that is not generated",
+            "revert the change, because only generated services obey `key_version`",
+        )),
         (None, None) if !has_same_ids => Some((
             "this schema or a reference has changed, so it gets another id",
             if schemas.len() == 1 { PIN } else { REVERT },

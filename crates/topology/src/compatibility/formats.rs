@@ -24,7 +24,9 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             Payload::String => "string",
             Payload::Int => "int",
             Payload::Long => "long",
-            Payload::Schema(_) if previous.is_unframed(side) && is_reframed => &format!("{}: none", side.framing_key()),
+            Payload::Schema(_) | Payload::OneOf(_) if previous.is_unframed(side) && is_reframed => {
+                &format!("{}: none", side.framing_key())
+            }
             Payload::Schema(_) | Payload::OneOf(_) if is_reframed => &format!("{}: confluent", side.framing_key()),
             Payload::Nothing | Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_) => return None,
         };

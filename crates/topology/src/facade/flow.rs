@@ -39,7 +39,7 @@ view! {
         /// The stages; every stage comes after those that it reads.
         pub flow: Vec<Stage>,
     }
-    retained {}
+    retained { unknown_fields }
 }
 
 view! {

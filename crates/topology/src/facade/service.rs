@@ -78,7 +78,7 @@ view! {
         pub concurrency: Option<NonZeroU32>,
     }
     converted {}
-    retained { batch_wait }
+    retained { batch_wait, assignor, inherited_headers }
 }
 
 /// How a service is implemented.

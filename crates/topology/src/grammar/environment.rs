@@ -35,7 +35,7 @@ pub(crate) const ENVIRONMENT: Shape = Shape {
         ),
         key(
             "defaults",
-            Type::Mapping(&topic::DEFAULTS),
+            Type::Mapping(&topic::ENVIRONMENT_DEFAULTS),
             "Replaces the manifest's `defaults` here. A value on a topic still takes precedence.",
         ),
         key(

@@ -8,7 +8,9 @@ use super::test::TEST;
 use super::topic::PAYLOAD;
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
-use crate::internal::ir::{Database, Guarantee, Language, Medium, SettingKind, Start, Then};
+use crate::internal::ir::{
+    Assignor, Compression, Database, Guarantee, Language, Medium, SettingKind, Start, Then, UnknownFields,
+};
 
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 const TOPICS: Type = Type::List(&TOPIC);
@@ -59,6 +61,30 @@ const STANDBY: Key = key("standby", Type::Flag, "Whether every instance maintain
 const TESTS: Key =
     key("tests", Type::Map(MapKey::Text, &Type::Mapping(&TEST)), "Tests that run without a cluster, by name.");
 
+const HEADER_NAMES: Type = Type::Either(&[Type::Word(|| vec!["all", "trace"]), Type::List(&Type::Text)]);
+
+pub(crate) const SERVICE_DEFAULTS: Shape = Shape {
+    noun: "`defaults: services`",
+    keys: &[
+        key(
+            "compression",
+            word::<Compression>(),
+            "The codec for topics that declare none. Default: `none`, or `lz4` in version 1.",
+        ),
+        key(
+            "inherit_headers",
+            HEADER_NAMES,
+            "The `inherit_headers` of consumers that declare none. Default: `trace`, or `all` in version 1.",
+        ),
+        key(
+            "unknown_fields",
+            word::<UnknownFields>(),
+            "The `unknown_fields` of processors that declare none. Default: `keep`, or `drop` in version 1.",
+        ),
+    ],
+    later: &[],
+};
+
 pub(crate) const PRODUCER: Shape = Shape {
     noun: "producer",
     keys: &[
@@ -94,7 +120,18 @@ pub(crate) const CONSUMER: Shape = Shape {
         PRINCIPAL,
         key("topics", TOPICS, "The topics that it reads. Required."),
         key("produces", TOPICS, "The topics that its handlers write."),
+        key(
+            "inherit_headers",
+            HEADER_NAMES,
+            "The input headers that its output gets: `all`, only the `trace` context, or that and a list of names. \
+             Default: that of `defaults.services`.",
+        ),
         GROUP,
+        key(
+            "assignor",
+            word::<Assignor>(),
+            "The partition assignment strategy, which all members of the group must offer. Default: `cooperative-sticky`.",
+        ),
         START,
         DOWNTIME,
         INSTANCES,
@@ -148,6 +185,12 @@ pub(crate) const PROCESSOR: Shape = Shape {
         FUNCTIONS,
         STORE,
         STANDBY,
+        key(
+            "unknown_fields",
+            word::<UnknownFields>(),
+            "Whether a value that is only filtered and merged keeps the JSON properties and Protobuf fields that its \
+             schema lacks. Default: that of `defaults.services`.",
+        ),
         key("idle", Type::Duration, "The idle timeout, after which windows close and timers fire without records."),
         key(
             "max_producer_delay",

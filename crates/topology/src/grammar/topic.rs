@@ -2,9 +2,10 @@
 
 use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
+use super::service::SERVICE_DEFAULTS;
 use super::word::{Cleanup, Framing, PAYLOAD_WORDS};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::internal::ir::SubjectNameStrategy;
+use crate::internal::ir::{Compression, Partitioner, SubjectNameStrategy};
 
 const PRIMITIVE: Type = Type::Word(|| PAYLOAD_WORDS.to_vec());
 const SCHEMA: Type = Type::Reference(Symbol::Schema);
@@ -41,12 +42,22 @@ pub(super) const KEY_VERSION: Key = key(
 pub(super) const TRAFFIC_KEY: Key =
     key("traffic", Type::Mapping(&TRAFFIC), "The expected throughput, for cost estimates.");
 
+const TOPIC_DEFAULTS_KEY: Key =
+    key("topics", Type::Mapping(&TOPIC_DEFAULTS), "Settings for topics that do not declare them.");
+
 pub(crate) const DEFAULTS: Shape = Shape {
-    noun: "`defaults`",
     keys: &[
-        key("topics", Type::Mapping(&TOPIC_DEFAULTS), "Settings for topics that do not declare them."),
+        TOPIC_DEFAULTS_KEY,
         INTERNAL_TOPICS_KEY,
+        key("services", Type::Mapping(&SERVICE_DEFAULTS), "How generated services write records, in all environments."),
     ],
+    ..ENVIRONMENT_DEFAULTS
+};
+
+/// It has no `services`, because one build runs in all environments.
+pub(crate) const ENVIRONMENT_DEFAULTS: Shape = Shape {
+    noun: "`defaults`",
+    keys: &[TOPIC_DEFAULTS_KEY, INTERNAL_TOPICS_KEY],
     later: &["producers", "consumers", "processors", "schemas", "access"],
 };
 
@@ -79,13 +90,29 @@ pub(crate) const TOPIC: Shape = Shape {
         key(
             "framing",
             word::<Framing>(),
-            "`none` if the values are plain JSON, without a schema id, as Kafka Connect's `JsonConverter` writes them. \
+            "`none` if the values are plain JSON or Protobuf, without a schema id. \
              Default: `confluent`.",
         ),
         key(
             "key_framing",
             word::<Framing>(),
             "`none` if the keys are plain JSON, like `framing`. Default: `confluent`.",
+        ),
+        key("null_keys", Type::Flag, "Whether a record may lack its key, which is then optional in generated code."),
+        key(
+            "headers",
+            Type::Map(MapKey::Text, &Type::Either(&[Type::Text, Type::Map(MapKey::Text, &Type::Text)])),
+            "The headers that every value is written with: each with one string, or with a string for each schema.",
+        ),
+        key(
+            "partitioner",
+            word::<Partitioner>(),
+            "The hash that selects the partition of a key: `crc32` for librdkafka's default. Default: `murmur2`, as in Java.",
+        ),
+        key(
+            "compression",
+            word::<Compression>(),
+            "The codec with which producers compress batches. Default: that of `defaults.services`.",
         ),
         key("validate", Type::Flag, "Whether the embedded cluster rejects records that have another schema."),
         PROTECTED,

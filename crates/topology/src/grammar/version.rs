@@ -6,7 +6,7 @@
 use schema::Format;
 
 use super::word::Word;
-use crate::internal::ir::Topology;
+use crate::internal::ir::{Service, ServiceKind, Topology};
 
 /// The `version` of a manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +39,47 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     denied_for_protobuf(&["lints", "FIELD_NUMBER_CHANGED"]),
     denied_for_protobuf(&["lints", "ENUM_VALUE_NUMBER_CHANGED"]),
     denied_for_protobuf(&["lints", "RESERVED_NUMBER_USED"]),
+    COMPRESSION,
+    INHERIT_HEADERS,
+    UNKNOWN_FIELDS,
 ];
+
+pub(crate) const COMPRESSION: ChangedDefault = ChangedDefault {
+    path: &["defaults", "services", "compression"],
+    since: ManifestVersion(2),
+    old: "lz4",
+    new: "none",
+    // A package also has the properties of a plain producer for each topic.
+    affects: |topology| {
+        let writes = |service: &Service| service.has_generated_code() && service.writes().next().is_some();
+        topology.services.iter().any(writes) || !topology.package_languages().is_empty()
+    },
+};
+
+pub(crate) const INHERIT_HEADERS: ChangedDefault = ChangedDefault {
+    path: &["defaults", "services", "inherit_headers"],
+    since: ManifestVersion(2),
+    old: "all",
+    new: "trace",
+    affects: |topology| {
+        let mut generated = topology.services.iter().filter(|service| service.has_generated_code());
+        generated.any(|service| matches!(&service.kind, ServiceKind::Consumer(it) if !it.produces.is_empty()))
+    },
+};
+
+pub(crate) const UNKNOWN_FIELDS: ChangedDefault = ChangedDefault {
+    path: &["defaults", "services", "unknown_fields"],
+    since: ManifestVersion(2),
+    old: "drop",
+    new: "keep",
+    affects: |topology| topology.processors().any(|(_, processor)| topology.routes_unknown_fields(processor)),
+};
+
+impl ChangedDefault {
+    pub(crate) fn value_in(&self, version: ManifestVersion) -> &'static str {
+        if version < self.since { self.old } else { self.new }
+    }
+}
 
 const fn denied_for_protobuf(path: &'static [&'static str]) -> ChangedDefault {
     let affects = |topology: &Topology| topology.schemas.iter().any(|it| it.document.format() == Format::Protobuf);

@@ -5,9 +5,10 @@ use schema::compatibility::{Level, Policy};
 
 use crate::diagnostic::Severity;
 use crate::internal::ir::{
-    Action, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind, Language, Lateness,
-    LintLevel, Medium, Mode, Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol,
-    SettingKind, Start, SubjectNameStrategy, TaintEffect, TestPartitions, Then,
+    Action, Assignor, Compression, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind,
+    Language, Lateness, LintLevel, Medium, Mode, Partitioner, Required, RuleKind, RuleMode, SaslMechanism,
+    ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, TaintEffect, TestPartitions, Then,
+    UnknownFields,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
@@ -25,6 +26,10 @@ pub(crate) trait Word: Clone + 'static {
     const LATER: &'static [&'static str] = &[];
     /// An alternative to all words, as the end of the help that lists them.
     const OTHERWISE: &'static str = "";
+}
+
+pub(crate) fn value_of<W: Word>(text: &str) -> Option<W> {
+    W::WORDS.iter().find(|(word, _)| *word == text).map(|(_, value)| value.clone())
 }
 
 pub(crate) fn text_of<W: Word + PartialEq>(value: &W) -> &'static str {
@@ -87,6 +92,37 @@ impl Word for Platform {
 impl Word for Framing {
     const NOUN: &'static str = "a framing";
     const WORDS: &'static [(&'static str, Self)] = &[("confluent", Self::Confluent), ("none", Self::None)];
+}
+
+impl Word for Partitioner {
+    const NOUN: &'static str = "a partitioner";
+    const WORDS: &'static [(&'static str, Self)] =
+        &[(Self::Murmur2.as_str(), Self::Murmur2), (Self::Crc32.as_str(), Self::Crc32)];
+}
+
+impl Word for Compression {
+    const NOUN: &'static str = "a compression codec";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        (Self::None.as_str(), Self::None),
+        (Self::Gzip.as_str(), Self::Gzip),
+        (Self::Snappy.as_str(), Self::Snappy),
+        (Self::Lz4.as_str(), Self::Lz4),
+        (Self::Zstd.as_str(), Self::Zstd),
+    ];
+}
+
+impl Word for Assignor {
+    const NOUN: &'static str = "a partition assignment strategy";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        (Self::CooperativeSticky.as_str(), Self::CooperativeSticky),
+        (Self::Range.as_str(), Self::Range),
+        (Self::RoundRobin.as_str(), Self::RoundRobin),
+    ];
+}
+
+impl Word for UnknownFields {
+    const NOUN: &'static str = "a treatment of unknown fields";
+    const WORDS: &'static [(&'static str, Self)] = &[("keep", Self::Keep), ("drop", Self::Drop)];
 }
 
 impl Word for Cleanup {

@@ -116,16 +116,19 @@ impl<'a> Payloads<'a> {
         let mut fields = vec![("key", self.payload(&keys, plain_key))];
         let version = keys.types.values().next().filter(|_| keys.types.len() == 1 && sample.is_some());
         fields.extend(version.map(|version| ("key_version", Yaml::Literal((*version).into()))));
+        let is_optional = has_null_keys && !keys.is_nullable && !(is_keyless && keys.types.is_empty());
+        fields.extend((is_optional && !topic.is_compacted()).then(|| ("null_keys", Yaml::Literal(true.into()))));
+        let is_crc32 = sample.is_some_and(|sample| sample.placement.proves_crc32());
+        fields.extend(is_crc32.then(|| ("partitioner", Yaml::text("crc32"))));
+        let codec = sample.filter(|sample| sample.codecs.len() == 1).and_then(|sample| sample.codecs.first());
+        fields.extend(codec.map(|codec| ("compression", Yaml::text(*codec))));
         fields.push(("value", self.payload(&values, topic.value.as_deref())));
         fields.extend(values.is_unframed.then(|| ("framing", Yaml::text("none"))));
         fields.extend(strategies(&keys, &values).map(|it| ("subject_name_strategy", it)));
         self.topics.insert(name, fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect());
 
         let has_null_values = sample.is_some_and(|sample| sample.values.has_nulls) && !topic.is_compacted();
-        let nulls = [
-            ("keys", &keys, has_null_keys && !(is_keyless && keys.types.is_empty())),
-            ("values", &values, has_null_values),
-        ];
+        let nulls = [("keys", &keys, is_optional && topic.is_compacted()), ("values", &values, has_null_values)];
         let nulls = nulls.into_iter().filter(|(_, side, has_nulls)| *has_nulls && !side.is_nullable);
         let nulls: Vec<String> = nulls
             .map(|(what, ..)| format!("it has null {what}, which generated consumers reject; give them an `on_error`"))

@@ -1,10 +1,10 @@
 //! Summarises the sampled records of a topic. No key or value is retained.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 
-use crate::internal::ir::Side;
+use crate::internal::ir::{Partitioner, Side};
 
 /// What the sampled records of a topic show.
 #[derive(Clone, Debug, Default)]
@@ -15,6 +15,8 @@ pub struct TopicSample {
     pub placement: KeyPlacement,
     /// Their values.
     pub values: SideSample,
+    /// The codecs of their compressed batches. Some producers do not compress a small batch.
+    pub codecs: BTreeSet<&'static str>,
     /// Whether the topic may have records that were not sampled.
     pub is_partial: bool,
     /// Why a partition could not be read.
@@ -51,6 +53,10 @@ pub struct KeyPlacement {
     pub misplaced: usize,
     /// Whether one is not in the partition that CRC32 gives it.
     pub contradicts_crc32: bool,
+    /// The partition count of the topic.
+    pub partitions: u32,
+    /// The hashes of some different keys: at most [`KeyPlacement::ENOUGH_KEYS`].
+    pub distinct: BTreeSet<i32>,
 }
 
 /// The schema of a key or value.
@@ -74,19 +80,38 @@ impl TopicSample {
 }
 
 impl KeyPlacement {
+    /// More different keys add no evidence, even for two partitions.
+    pub const ENOUGH_KEYS: usize = 14;
+
+    /// The partitioner that all keys follow, if there is exactly one.
+    pub fn only_partitioner(&self) -> Option<Partitioner> {
+        match (self.misplaced > 0, self.contradicts_crc32) {
+            (false, true) => Some(Partitioner::Murmur2),
+            (true, false) => Some(Partitioner::Crc32),
+            _ => None,
+        }
+    }
+
+    /// Whether the chance that so many keys follow a partitioner by coincidence is below one in 10,000.
+    pub fn is_conclusive(&self) -> bool {
+        self.distinct.iter().fold(1_u32, |odds, _| odds.saturating_mul(self.partitions)) >= 10_000
+    }
+
+    pub(super) fn proves_crc32(&self) -> bool {
+        self.only_partitioner() == Some(Partitioner::Crc32) && self.is_conclusive()
+    }
+
     pub(super) fn warning(&self) -> Option<String> {
-        let cause = if self.contradicts_crc32 {
-            "partitions were added, or a producer has another partitioner"
+        let advice = if self.contradicts_crc32 {
+            "CRC32 does not match them either, so partitions were added or the producers differ; declare the \
+             `partitioner` that they use now"
         } else {
-            "the keys match CRC32, which librdkafka uses without `partitioner=murmur2_random`"
+            "they match CRC32, but are too few to prove it; if the producers use librdkafka's default, add \
+             `partitioner: crc32`"
         };
-        (self.misplaced > 0).then(|| {
-            format!(
-                "generated producers use murmur2, which gives {} of {} sampled keys another partition: {cause}; if \
-                 ordering, compaction or joins matter, move the records and all producers to a new topic with \
-                 murmur2 before a generated service writes them",
-                self.misplaced, self.sampled
-            )
+        let Self { misplaced, sampled, .. } = self;
+        (*misplaced > 0 && !self.proves_crc32()).then(|| {
+            format!("generated producers use murmur2, which gives {misplaced} of {sampled} sampled keys another partition: {advice}")
         })
     }
 }

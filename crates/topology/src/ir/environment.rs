@@ -148,7 +148,7 @@ pub enum Registry {
         /// Basic authentication.
         credentials: Option<(Template, Template)>,
     },
-    /// No registry. Valid only if no topic has a schema.
+    /// No registry. Valid only if no record has a schema id.
     Absent,
 }
 

@@ -8,7 +8,8 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use super::{
-    InternalRetention, Language, Library, Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload,
+    Assignor, InheritedHeaders, InternalRetention, Language, Library, Operation, Payload, Setting, Stage, StageId,
+    Test, TopicId, UnknownFields, Upcast, Workload,
 };
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::secret::is_secret_argument;
@@ -143,6 +144,8 @@ pub struct Processor {
     pub max_producer_delay: Option<Duration>,
     /// How far ahead of the wall clock a record may be and still advance a watermark, if declared.
     pub max_clock_skew: Option<Duration>,
+    /// Whether values that are only routed keep their unknown fields, if declared.
+    pub unknown_fields: Option<UnknownFields>,
     /// Its manifest tests.
     pub tests: Vec<Test>,
 }
@@ -193,6 +196,10 @@ pub struct Consumer {
     pub batch_wait: Option<Duration>,
     /// The number of records that an instance handles concurrently, in order per key. Default: one per partition.
     pub concurrency: Option<NonZeroU32>,
+    /// The partition assignment strategy of its group, if declared.
+    pub assignor: Option<Assignor>,
+    /// The headers that its output inherits, if declared; see [`Topology::inherited_headers`](super::Topology::inherited_headers).
+    pub inherited_headers: Option<InheritedHeaders>,
 }
 
 /// The consumer settings of a service.

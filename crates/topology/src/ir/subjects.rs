@@ -3,7 +3,7 @@
 mod walk;
 
 use self::walk::{Manager, Walk};
-use super::{Reference, Schema, SchemaId, SchemaKind, Side, Subject, Topology};
+use super::{FlowTopic, Reference, Schema, SchemaId, SchemaKind, Side, Subject, Topic, Topology};
 use crate::source::{FileId, Location, Spanned};
 
 /// The `subject` of a schema, with the keys that depend on it.
@@ -104,6 +104,24 @@ impl Topology {
     /// All versions of the managed and the external subjects, each after its references and its earlier versions.
     pub fn subject_versions(&self) -> Vec<SubjectVersion> {
         Walk::of(self, &[Manager::Own, Manager::Other]).finish()
+    }
+
+    /// The location and a description of a topic whose records have schema ids. Only those need a registry.
+    pub fn user_of_schema_ids(&self) -> Option<(Location, String)> {
+        const SIDES: [Side; 2] = [Side::Value, Side::Key];
+        let has_ids = |topic: &&Topic| {
+            SIDES
+                .into_iter()
+                .any(|side| !topic.is_unframed(side) && !self.schemas_of(topic.payload(side).value).is_empty())
+        };
+        if let Some(topic) = self.existing_topics().find(has_ids) {
+            return Some((topic.value.location, format!("topic `{}` has a schema", topic.name)));
+        }
+        self.services.iter().find_map(|service| {
+            let has_ids = |topic: &FlowTopic| SIDES.into_iter().any(|side| !topic.subjects(self, side).is_empty());
+            let topic = self.flow_topics(service).into_iter().find(has_ids)?;
+            Some((service.declared, format!("its internal topic `{}` has a schema", topic.name)))
+        })
     }
 
     /// Whether any schema has the key `subject`.

@@ -1,13 +1,28 @@
-//! Finds the source topics whose keys a flow replaces without using them. Their records may have null keys.
+//! Finds the source topics whose keys a flow replaces or forwards without using them. Their records may have null keys.
 
-use super::{Join, Operation, Payload, Processor, Stage, StageId};
+use super::{Join, Operation, Payload, Processor, Stage, StageId, Then, TopicId, Topology};
 use crate::expression::Used;
 
 impl Processor {
     /// A copy of the processor in which each stage whose key is unused has the key type [`Payload::Nothing`].
     #[must_use]
     pub fn without_unused_keys(&self) -> Self {
-        let mut is_unused: Vec<bool> = self.flow.iter().map(forwards_key).collect();
+        self.without_keys(&self.ignoring_keys(forwards_key))
+    }
+
+    /// A copy of the processor in which the selected stages have the key type [`Payload::Nothing`].
+    #[must_use]
+    pub fn without_keys(&self, is_selected: &[bool]) -> Self {
+        let mut processor = self.clone();
+        for (stage, _) in processor.flow.iter_mut().zip(is_selected).filter(|(_, is_selected)| **is_selected) {
+            stage.key = Payload::Nothing;
+        }
+        processor
+    }
+
+    /// For each stage, whether it and all stages that share its key are `indifferent` to that key.
+    fn ignoring_keys(&self, indifferent: impl Fn(&Stage) -> bool) -> Vec<bool> {
+        let mut is_unused: Vec<bool> = self.flow.iter().map(indifferent).collect();
         // Propagate until nothing changes: connected stages must agree on whether the key is used, and so must all
         // sources of one topic.
         while let Some(index) =
@@ -15,11 +30,7 @@ impl Processor {
         {
             is_unused[index] = false;
         }
-        let mut processor = self.clone();
-        for (stage, _) in processor.flow.iter_mut().zip(is_unused).filter(|(_, is_unused)| *is_unused) {
-            stage.key = Payload::Nothing;
-        }
-        processor
+        is_unused
     }
 
     fn needs_key(&self, index: usize, is_unused: &[bool]) -> bool {
@@ -32,6 +43,33 @@ impl Processor {
         };
         let inputs = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
         inputs.iter().any(|input| !is_unused[input.value.0]) || self.flow.iter().zip(is_unused).any(needs)
+    }
+}
+
+impl Topology {
+    /// For each stage of a flow without unused keys, whether its key is only written to sinks, and so may be null.
+    pub fn optional_keys(&self, processor: &Processor) -> Vec<bool> {
+        // A flow that sets failed records aside shields generated readers, which a null key could stop.
+        let is_shielded = |id: TopicId| {
+            let mut generated = self.services.iter().filter(|service| service.has_generated_code());
+            processor.reading.on_error.then != Then::Stop
+                && !self[id].has_null_keys()
+                && generated.any(|service| service.reads().any(|read| read.value == id))
+        };
+        // A compacted topic has no null keys.
+        let accepts_null = |id: TopicId, key: Payload| {
+            let topic = &self[id];
+            let is_converted = matches!(topic.key.value, Payload::OneOf(_)) && topic.key.value != key;
+            !topic.tombstones && !is_converted && !is_shielded(id)
+        };
+        processor.ignoring_keys(|stage| match (&stage.operation, stage.inputs.first()) {
+            (Operation::Sink(sink), Some(input)) => {
+                let key = processor.stage(input.value).key;
+                !mentions_key(stage) && sink.topics.iter().all(|topic| accepts_null(topic.value, key))
+            }
+            (Operation::Source { topic }, _) if self[topic.value].tombstones => false,
+            _ => stage.key != Payload::Nothing && forwards_key(stage),
+        })
     }
 }
 

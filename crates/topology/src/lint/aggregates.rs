@@ -206,13 +206,14 @@ fn upcast(topology: &Topology, service: &Service, processor: &Processor, events:
 }
 
 fn no_id(service: &Service, stage: &Stage, commands: &Topic) -> Option<Diagnostic> {
-    (commands.key.value == Payload::Nothing).then(|| {
-        NO_ID
-            .finding(format!("commands of aggregate `{}` have no key to identify the aggregate", service.name))
-            .label(commands.key.location, "no key")
-            .label(stage.declared, "the commands are read here")
-            .help("add `key: string` to the command topic and the event topic")
-    })
+    let (location, label, help) = match commands.key.value {
+        Payload::Nothing => {
+            (commands.key.location, "no key", "add `key: string` to the command topic and the event topic")
+        }
+        _ => (commands.null_keys?, "the key may be null", "remove `null_keys`"),
+    };
+    let message = format!("commands of aggregate `{}` have no key to identify the aggregate", service.name);
+    Some(NO_ID.finding(message).label(location, label).label(stage.declared, "the commands are read here").help(help))
 }
 
 fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnostic> {

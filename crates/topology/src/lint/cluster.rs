@@ -3,8 +3,7 @@
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::internal::ir::{
     AuthVariableKind, Authentication, Cluster, ConnectProvider, Coordination, Environment, EnvironmentSetting,
-    KafkaCluster, Payload, Registry, SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource,
-    Topic, Topology,
+    KafkaCluster, Registry, SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topology,
 };
 use crate::rule::Rule;
 use crate::secret::has_password;
@@ -44,7 +43,7 @@ const TWO_BROKERS: Rule = Rule {
 const NO_REGISTRY: Rule = Rule {
     code: "registry::missing",
     severity: Severity::Error,
-    summary: "An environment without a schema registry, although topics have schemas.",
+    summary: "An environment without a schema registry, although records have schema ids.",
     why: "Each record carries a schema id from the registry, so services cannot produce or consume without a registry.",
     example: "\
 environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }
@@ -121,8 +120,6 @@ const LAST_MINOR: [(u32, u32); 2] = [(3, 9), (4, 4)];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for environment in &topology.environments {
-        let absent = &environment.overrides.namespace.absent_topics;
-        let contract = topology.topics().find(|(id, topic)| has_schema(topic) && !absent.contains_key(id));
         match &environment.cluster {
             Cluster::Kafka(cluster) => {
                 findings.extend(version(cluster));
@@ -131,8 +128,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             Cluster::Embedded(_) => {}
             Cluster::External(_) => findings.extend(unencrypted_cluster(environment)),
         }
-        if let (Registry::Absent, Some((_, topic))) = (&environment.registry, contract) {
-            findings.push(no_registry(environment, topic));
+        if matches!(environment.registry, Registry::Absent) {
+            findings.extend(no_registry(topology, environment));
         }
         findings.extend(unencrypted_registry(environment));
         findings.extend(unencrypted_connect(environment));
@@ -151,10 +148,6 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
     findings.extend(topology.services.iter().flat_map(|service| &service.settings).filter_map(written_default));
     findings.extend(topology.services.iter().filter_map(written_argument));
-}
-
-fn has_schema(topic: &Topic) -> bool {
-    [topic.key.value, topic.value.value].iter().any(|payload| matches!(payload, Payload::Schema(_) | Payload::OneOf(_)))
 }
 
 fn version(cluster: &KafkaCluster) -> Option<Diagnostic> {
@@ -202,16 +195,22 @@ fn quorum(cluster: &KafkaCluster) -> Option<Diagnostic> {
     })
 }
 
-fn no_registry(environment: &Environment, topic: &Topic) -> Diagnostic {
-    NO_REGISTRY
+fn no_registry(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
+    let selected = topology.with_environment(Some(environment.name.as_str()));
+    let (location, user) = selected.without_prefix().user_of_schema_ids()?;
+    let finding = NO_REGISTRY
         .finding(format!("environment `{}` has no schema registry", environment.name))
         .label(environment.declared, "no `registry` here")
-        .label(topic.value.location, format!("topic `{}` has a schema", topic.name))
+        .label(location, user)
         .note(
             "Each record carries a schema id from the registry, so services cannot produce or consume without a \
              registry.",
         )
-        .help("add `registry: { url: \"https://HOST\" }` to the environment, or `registry: local`")
+        .help(
+            "add `registry: { url: \"https://HOST\" }` to the environment, or `registry: local`; if JSON or Protobuf \
+             values have no schema id, set `framing: none` on their topics instead",
+        );
+    Some(finding)
 }
 
 fn unencrypted_cluster(environment: &Environment) -> Option<Diagnostic> {

@@ -10,8 +10,9 @@ use crate::source::Location;
 const NEEDS_FRAMING: Rule = Rule {
     code: "topic::needs-framing",
     severity: Severity::Error,
-    summary: "Plain JSON for keys or values that do not have one JSON Schema, or whose users need schema ids.",
-    why: "Only JSON can be read without the writer's schema, and only the schema id tells several schemas apart. \
+    summary: "Keys or values without framing whose schema, or whose users, need schema ids.",
+    why: "Avro cannot be read without the writer's schema, and only a schema id or, for JSON, a header tells \
+          several schemas apart. Plain keys must be JSON. \
           Broker-side validation, aggregates and outboxes need the id too. A key schema has one framing in all \
           topics, because the id decides the partition.",
     example: "\
@@ -58,11 +59,24 @@ fn declaration(topology: &Topology, topic: &Topic, side: Side) -> Option<Diagnos
     let setting = side.framing_key();
     let noun = side.as_str();
     let payload = topic.payload(side);
-    if !is_json(topology, payload.value) {
+    let schemas = topology.schemas_of(payload.value);
+    let has_several = side == Side::Value
+        && matches!(payload.value, Payload::OneOf(_))
+        && schemas.iter().all(|id| is_json(topology, Payload::Schema(*id)));
+    if has_several && topology.type_header(topic).is_none() && !super::headers::has_mistake(topology, topic) {
+        let texts: Vec<String> = schemas.iter().map(|id| format!("{0}: {0}", topology[*id].name)).collect();
+        let message = format!("nothing tells the types of the values of topic `{name}` apart");
+        let help =
+            format!("add a header with a value for each schema: `headers: {{ type: {{ {} }} }}`", texts.join(", "));
+        return Some(finding(message, (payload.location, "several schemas"), framing).help(help));
+    }
+    let is_message = side == Side::Value && topology.plain_message(topic).is_some();
+    if !is_json(topology, payload.value) && !has_several && !is_message {
+        let schema = if side == Side::Key { "JSON Schema" } else { "JSON Schema or Protobuf message" };
         let message = format!("`{setting}: none` does not apply to the {noun}s of topic `{name}`");
         return Some(
-            finding(message, (payload.location, "not a single JSON Schema"), framing)
-                .help(format!("remove `{setting}`, or describe the {noun}s with one JSON Schema")),
+            finding(message, (payload.location, &format!("not a single {schema}")), framing)
+                .help(format!("remove `{setting}`, or describe the {noun}s with one {schema}")),
         );
     }
     if side == Side::Key && topology.has_key_version_anywhere(topic) {

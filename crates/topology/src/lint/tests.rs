@@ -11,6 +11,7 @@ mod lookups;
 mod namespaces;
 mod ordering;
 mod overrides;
+mod partitioners;
 mod platforms;
 mod policies;
 mod tables;

@@ -167,12 +167,15 @@ fn internal_name(topic: &Topic) -> Option<Diagnostic> {
 }
 
 fn compacted_without_key(topic: &Topic) -> Option<Diagnostic> {
-    if !topic.tombstones || topic.key.value != Payload::Nothing {
-        return None;
-    }
+    let (problem, location, label, remedy) = match topic.null_keys {
+        _ if !topic.tombstones => return None,
+        _ if topic.key.value == Payload::Nothing => ("has no key", topic.key.location, "no key", "add `key: string`"),
+        Some(location) => ("allows null keys", location, "this setting", "remove `null_keys`"),
+        None => return None,
+    };
     let finding = COMPACTED_WITHOUT_KEY
-        .finding(format!("topic `{}` is compacted but has no key", topic.name))
-        .label(topic.key.location, "no key");
+        .finding(format!("topic `{}` is compacted but {problem}", topic.name))
+        .label(location, label);
     let finding = match topic.config.get("cleanup.policy") {
         Some(policy) => finding.label(policy.location, "compaction is enabled here"),
         None => finding,
@@ -180,7 +183,7 @@ fn compacted_without_key(topic: &Topic) -> Option<Diagnostic> {
     Some(
         finding
             .note("Compaction retains the last record of each key, so Kafka rejects a record without a key.")
-            .help("add `key: string`, or remove the compaction"),
+            .help(format!("{remedy}, or remove the compaction")),
     )
 }
 

@@ -73,6 +73,7 @@ pub(super) fn processor<'t>(
         limit("max_producer_delay", "1h", "A partition without new records holds back all results for this long.");
     let max_clock_skew =
         limit("max_clock_skew", "1d", "A record that is more than a day ahead of the wall clock fails.");
+    let unknown_fields = fields.get("unknown_fields").and_then(|field| field.word(findings)).map(|word| word.value);
     let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
@@ -89,6 +90,7 @@ pub(super) fn processor<'t>(
         idle,
         max_producer_delay,
         max_clock_skew,
+        unknown_fields,
         tests: tests.unwrap_or_default(),
     }))
 }

@@ -5,9 +5,11 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::internal::ir::{Command, Implementation, Library};
 use crate::source::{Location, Sources, Spanned};
+use crate::syntax::Kind;
 
 /// The keys that need generated code, because the runtime implements them.
-const RUNTIME_KEYS: [&str; 6] = ["outbox", "concurrency", "batch", "batch_wait", "deadline", "on_error"];
+const RUNTIME_KEYS: [&str; 7] =
+    ["outbox", "concurrency", "batch", "batch_wait", "deadline", "on_error", "inherit_headers"];
 
 /// Reads how a producer or consumer is implemented. `library` is its explicit `language`.
 pub(super) fn resolve(
@@ -35,9 +37,18 @@ pub(super) fn resolve(
         if external.is_some() { &["command", "image", "ready", "ports", "resources", "kubernetes"] } else { &[] };
     for field in RUNTIME_KEYS.iter().filter(|_| library.is_none()).chain(of_launch).filter_map(|key| fields.get(key)) {
         let (key, cause_key) = (field.key_name(), cause.key_name());
+        if key == "on_error" && only_declares_dead_letters(&field) {
+            continue;
+        }
         let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
         let (why, help) = if of_launch.contains(&key) {
             ("An external service is neither launched nor exported.", format!("remove `{key}`"))
+        } else if key == "on_error" {
+            (
+                "Only generated code retries. Another program can write a dead-letter topic itself.",
+                "write `on_error: { then: dead_letter }`, or add `language` if the program runs the generated code"
+                    .to_owned(),
+            )
         } else {
             (
                 "Only generated code implements this key; it would have no effect on another program.",
@@ -58,6 +69,12 @@ pub(super) fn resolve(
     let ready = fields.get("ready").and_then(|field| ready(&field, findings));
     let directory = sources.get(fields.place.file).directory().to_owned();
     Some(Implementation::Command(Command { words: words(&cause, findings)?, directory, ready }))
+}
+
+/// Whether `on_error` is exactly `{ then: dead_letter }`, which needs only topics and ACLs.
+fn only_declares_dead_letters(field: &Field<'_>) -> bool {
+    let Kind::Mapping(entries) = field.value.kind() else { return false };
+    entries.iter().map(|(key, value)| (key.text(), value.text())).eq([("then", "dead_letter")])
 }
 
 /// The error for `image` or `ready` on a service without `command`. `service` is the location of the service.

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use schema::internal::CollectMap as _;
 
-use super::fields::{Field, Fields};
+use super::fields::Fields;
 use super::topic::retention_ms;
 use crate::findings::Findings;
 use crate::grammar::internal::{INTERNAL_TOPIC, INTERNAL_TOPICS};
-use crate::grammar::topic::DEFAULTS;
 use crate::grammar::word::Word;
 use crate::internal::ir::{InternalKind, InternalRetention, Service, Topology};
 
@@ -25,12 +24,6 @@ pub(super) fn retention(owner: &Fields<'_>, findings: &mut Findings) -> Internal
         Some((*kind, retention_ms(&fields.get("retention")?, findings)?))
     };
     InternalKind::WORDS.iter().filter_map(read).collect_map()
-}
-
-/// Reads `internal_topics` of `defaults`.
-pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> InternalRetention {
-    let fields = field.and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
-    fields.map(|fields| retention(&fields, findings)).unwrap_or_default()
 }
 
 /// Rewrites each "topic is not declared" error that names an internal topic. Its usual advice, to declare the topic,

@@ -6,7 +6,7 @@ use super::allowance::{CodeErrors, configurable_code};
 use super::fields::Fields;
 use crate::findings::Findings;
 use crate::grammar::version::{CHANGED_DEFAULTS, ManifestVersion};
-use crate::grammar::word::Word as _;
+use crate::grammar::word::value_of;
 use crate::internal::ir::{Layer, Lint, LintLevel, Lints};
 use crate::rule::Rule;
 use crate::source::Spanned;
@@ -35,8 +35,8 @@ fn defaults(version: &Spanned<ManifestVersion>) -> Lints {
     let changed = CHANGED_DEFAULTS.iter().filter(|default| default.since <= version.value);
     let lints = changed.filter_map(|default| {
         let ["lints", code] = default.path else { return None };
-        let (_, level) = LintLevel::WORDS.iter().find(|(word, _)| *word == default.new)?;
-        Some((*code, Lint { level: Spanned::new(*level, version.location), layer: Layer::BuiltIn }))
+        let level: LintLevel = value_of(default.new)?;
+        Some((*code, Lint { level: Spanned::new(level, version.location), layer: Layer::BuiltIn }))
     });
     lints.collect_map()
 }

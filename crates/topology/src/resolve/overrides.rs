@@ -13,6 +13,7 @@ use super::{hosting, internal, topic, workload};
 use crate::findings::Findings;
 use crate::grammar::connector::CONNECTOR_OVERRIDE;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
+use crate::grammar::topic::ENVIRONMENT_DEFAULTS;
 use crate::internal::ir::{EnvironmentSetting, Layer, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
 
@@ -32,9 +33,11 @@ pub(super) fn resolve<'t>(
     findings: &mut Findings,
 ) -> (Overrides, Vec<EnvironmentSetting>) {
     let all = |key: &str| parts.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
+    let defaults =
+        defaults.and_then(|field| Fields::read(&ENVIRONMENT_DEFAULTS, None, field.key, field.value, findings));
     let mut overrides = Overrides {
-        defaults: topic::defaults(defaults, findings),
-        internal_retention: internal::defaults(defaults, findings),
+        defaults: topic::defaults(defaults.as_ref(), findings),
+        internal_retention: defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default(),
         has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
         ..Overrides::default()
     };

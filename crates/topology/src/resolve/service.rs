@@ -11,6 +11,7 @@ use super::fields::{Field, Fields, name};
 use super::flow::{self, Scope};
 use super::presence::OnlyIn;
 use super::section::Roots;
+use super::service_defaults::inherited_headers;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
 use super::{hosting, implementation, internal, language, time, unit, workload};
@@ -219,6 +220,8 @@ fn consumer<'t>(
     let batch = fields.get("batch").and_then(|field| field.count(MAX_BATCH, findings)).map(|count| count.value);
     let batch_wait = batch_wait(fields, findings);
     let deadline = fields.get("deadline").and_then(|field| deadline(&field, findings));
+    let assignor = fields.get("assignor").and_then(|field| field.word(findings)).map(|assignor| assignor.value);
+    let inherited_headers = fields.get("inherit_headers").and_then(|field| inherited_headers(&field, findings));
     let reading = reading(fields, scope.topology, name, findings);
     Some(ServiceKind::Consumer(Consumer {
         reading: reading?,
@@ -228,6 +231,8 @@ fn consumer<'t>(
         concurrency,
         batch,
         batch_wait,
+        assignor,
+        inherited_headers,
     }))
 }
 

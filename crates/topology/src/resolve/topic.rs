@@ -1,5 +1,6 @@
 //! Resolves topics and their defaults.
 
+mod headers;
 mod implied;
 mod key_version;
 mod payload;
@@ -16,7 +17,7 @@ use super::tables::{self, ImpliedTopic, TableSources};
 use super::unit::{self, UnitError};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
+use crate::grammar::topic::{TOPIC, TOPIC_DEFAULTS};
 use crate::grammar::word::{Cleanup, Word};
 use crate::internal::ir::{Choice, Layer, Payload, Replicas, Side, Topic, TopicId, TopicSettings, Traffic};
 use crate::name::TopicName;
@@ -44,9 +45,8 @@ pub(super) struct Topics<'t> {
     pub(super) only_in: OnlyIn<'t, TopicId>,
 }
 
-pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> TopicSettings {
-    let fields = field.and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
-    let field = fields.and_then(|fields| fields.get("topics"));
+pub(super) fn defaults(defaults: Option<&Fields<'_>>, findings: &mut Findings) -> TopicSettings {
+    let field = defaults.and_then(|fields| fields.get("topics"));
     let fields = field.and_then(|field| Fields::read(&TOPIC_DEFAULTS, None, field.key, field.value, findings));
     fields.map(|fields| settings(&fields, findings)).unwrap_or_default()
 }
@@ -150,6 +150,10 @@ fn topic<'t>(
         unframed: fields.get("framing").and_then(|field| unframed(&field, findings)),
         unframed_keys: None,
         key_version: None,
+        null_keys: fields.get("null_keys").and_then(|field| field.flag(findings)?.then(|| field.key.location())),
+        headers: headers::resolve(fields.get("headers"), findings),
+        partitioner: fields.get("partitioner").and_then(|field| field.word(findings)),
+        compression: fields.get("compression").and_then(|field| field.word(findings)).map(|codec| codec.value),
         validate: fields.get("validate").and_then(|field| validate(&field, findings)),
         protected: false,
         tombstones: false,

@@ -99,9 +99,13 @@ class Cluster:
             self._probe = None
         return {(name, it.id): it.leader for name in found for it in found[name].partitions.values() if it.leader >= 0}
 
-    def partitioners(self, client: Client, topics: Iterable[str], properties: dict[str, Any]) -> dict[str, Partitioner]:
+    def partitioners(
+        self, client: Client, topics: Iterable[str], crc32: Collection[str], properties: dict[str, Any]
+    ) -> dict[str, Partitioner]:
         """One for each of these awaited topics. They follow the metadata of the `producer` as long as it is polled."""
-        self._partitioners = {topic: Partitioner(len(self.partitions[topic]), properties) for topic in topics}
+        self._partitioners = {
+            topic: Partitioner(len(self.partitions[topic]), properties, is_crc32=topic in crc32) for topic in topics
+        }
         self._track_topics(client)
         return self._partitioners
 

@@ -6,7 +6,7 @@ import re
 import socket
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
-from typing import Any, Self
+from typing import Any, Protocol, Self
 from urllib.parse import unquote, urlsplit
 
 from . import logs, tokens
@@ -36,11 +36,11 @@ _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
     "enable.auto.offset.store": ((), "offsets are committed only after their records are processed"),
     "enable.idempotence": (("true",), "without it a retry could write a record twice or out of order"),
     "acks": (("all", "-1"), "records could be lost when a broker fails"),
-    "partitioner": (("murmur2_random", "murmur2"), "keys would land in other partitions than those of Java clients"),
+    "partitioner": (("murmur2_random", "murmur2"), "the manifest sets the `partitioner` of each topic"),
     "group.id": ((), "the manifest sets the consumer group"),
     "auto.offset.reset": ((), "the manifest sets where a new group starts (`start`)"),
     "bootstrap.servers": ((), "set TOPOLOGY_BOOTSTRAP_SERVERS"),
-    "partition.assignment.strategy": (("cooperative-sticky",), "all members of a group must use the same strategy"),
+    "partition.assignment.strategy": (("cooperative-sticky",), "the manifest sets the strategy (`assignor`)"),
     "transactional.id": ((), "Python services use no transactions"),
     "isolation.level": (("read_committed",), "records of aborted transactions would be processed"),
     "allow.auto.create.topics": (("false",), "topics are created by `topology apply`"),
@@ -64,6 +64,19 @@ _OF_PROCESSORS = (
     "WRITE_FORMAT",
 )
 """These variables affect no producer or consumer in any language, but are often set for all services."""
+
+
+class WrittenTopic(Protocol):
+    """The properties of a `Topic` that configure its producer."""
+
+    @property
+    def max_message_bytes(self) -> int: ...
+
+    @property
+    def partitioner(self) -> str: ...
+
+    @property
+    def compression(self) -> str: ...
 
 
 class Config:
@@ -113,9 +126,9 @@ class Config:
         return self._connection | self.overrides
 
     def producer(self, max_message_bytes: Iterable[int] = ()) -> dict[str, Any]:
-        """The properties of a `confluent_kafka.Producer`: murmur2, `acks=all` and idempotence.
+        """The properties of a `confluent_kafka.Producer`: murmur2, LZ4, `acks=all` and idempotence.
 
-        `max_message_bytes` has the limit of each topic that it writes.
+        `max_message_bytes` has the limit of each topic that it writes. Prefer `producer_for`, which obeys the manifest.
         """
         limits = [*max_message_bytes] or [MAX_MESSAGE_BYTES]
         properties = {
@@ -134,7 +147,27 @@ class Config:
         }
         return self._connection | properties | self.overrides
 
-    def consumer(self, group: str) -> dict[str, Any]:
+    def producer_for(self, *topics: WrittenTopic) -> dict[str, Any]:
+        """As `producer`, with the size limits, the partitioner and the compression of these topics.
+
+        Raises `ValueError` if their partitioners differ, because a client has only one.
+        """
+        partitioners = {topic.partitioner for topic in topics}
+        if len(partitioners) > 1:
+            raise ValueError(f"{topics} differ in their partitioners; create a producer for each partitioner")
+        properties = self.producer(topic.max_message_bytes for topic in topics) | self.compression(topics)
+        if "crc32" in partitioners:
+            properties["partitioner"] = properties["partitioner"].replace("murmur2", "consistent")
+        return properties
+
+    def compression(self, topics: Iterable[WrittenTopic]) -> dict[str, str]:
+        """The codec of a producer for these topics. A client has only one, so it uses none if they differ."""
+        codecs = {topic.compression for topic in topics} or {"lz4"}
+        return {
+            "compression.type": self.overrides.get("compression.type", codecs.pop() if len(codecs) == 1 else "none")
+        }
+
+    def consumer(self, group: str, *, assignor: str = "cooperative-sticky") -> dict[str, Any]:
         """The properties of a `confluent_kafka.Consumer` in a group of the manifest. Commit after processing."""
         properties = {
             "group.id": self.prefix + group,
@@ -148,6 +181,8 @@ class Config:
             "queued.max.messages.kbytes": 4096,
             "fetch.message.max.bytes": 131_072,
         }
+        if self._membership:
+            properties["partition.assignment.strategy"] = assignor
         return self._connection | properties | self._membership | self.overrides | {"enable.auto.commit": False}
 
     def _read_connection(self, env: Variables) -> dict[str, Any]:
@@ -207,7 +242,6 @@ class Config:
                 env.refuse(variable, f"not supported with TOPOLOGY_KAFKA_GROUP_PROTOCOL=consumer; {remedy}")
             return {}
         return {
-            "partition.assignment.strategy": "cooperative-sticky",
             "session.timeout.ms": rejoin or 10_000,
             "heartbeat.interval.ms": 3000,
             "max.poll.interval.ms": max(rejoin, 300_000),

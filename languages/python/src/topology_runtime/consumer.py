@@ -14,6 +14,7 @@ from .config import Config
 from .first_batch import GatedProducer
 from .group import Member
 from .loop_sender import UNLIMITED, LoopSender
+from .partitioner import PartitioningProducer
 from .process import Process
 from .processor import Handlers
 from .running import RunningService, running_loop
@@ -93,11 +94,16 @@ class _Consumer:
         # The producer waits out an outage of any length, and the input of its records is in memory too.
         own = {"message.timeout.ms": 0, "queue.buffering.max.messages": 20_000}
         own |= tuning.pipelining(self._cluster.round_trip, config.overrides)
-        properties = config.producer(limits.values()) | own | config.overrides
+        properties = (
+            config.producer(limits.values()) | config.compression(self._service.writes) | own | config.overrides
+        )
         effective = properties if process.loop is None else properties | UNLIMITED
         client = self._cluster.producer(effective)
+        crc32 = [it.name for it in self._worker.processor.outputs if it.topic.partitioner == "crc32"]
         if is_pipelined := tuning.is_pipelined(properties):
-            client = GatedProducer(client, self._cluster.partitioners(client, limits, effective), effective)
+            client = GatedProducer(client, self._cluster.partitioners(client, limits, crc32, effective), effective)
+        elif crc32:
+            client = PartitioningProducer(client, self._cluster.partitioners(client, crc32, crc32, effective))
         sender = LoopSender(process, client, properties, limits) if process.loop else Sender(process, client, limits)
         sender.is_pipelined = is_pipelined
         return sender

@@ -52,7 +52,9 @@ class Member:
         own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._offsets.on_commit}
         partitions = sum(len(cluster.partitions[topic]) for topic in worker.processor.routes)
         own |= tuning.prefetching(cluster.round_trip, partitions, cluster.brokers, process.config.overrides)
-        properties = {"auto.commit.interval.ms": 1000} | process.config.consumer(service.group) | own
+        configured = process.config.consumer(service.group, assignor=service.assignor)
+        properties = {"auto.commit.interval.ms": 1000} | configured | own
+        self._assignor = str(properties.get("partition.assignment.strategy", "cooperative-sticky"))
         self._consumers = cluster.clients(confluent_kafka.Consumer, properties, self._on_statistics)
         self._consumer = self._consumers.create()
         self._successor: confluent_kafka.Consumer | None = None
@@ -217,8 +219,8 @@ class Member:
         if error.code() == KafkaError.INCONSISTENT_GROUP_PROTOCOL:
             reason = (
                 f"cannot join group `{self._process.config.prefix}{self._service.group}`: its members do not offer the "
-                "assignment strategy `cooperative-sticky`; stop all of those members, and this service joins and "
-                "continues at their committed offsets"
+                f"assignment strategy `{self._assignor}`; set the `assignor` of a consumer to theirs, or stop all of "
+                "those members, and this service continues at their committed offsets"
             )
             self._process.status.waits("group", reason)
         else:
@@ -262,7 +264,9 @@ class Member:
         with suppress(Halted):
             if assigned:
                 added = self._await(lambda: self._resume(assigned), "fetch the group's offsets")
-                self._consumer.incremental_assign([_start_of(partition) for partition in added])
+                is_cooperative = self._assignor == "cooperative-sticky"
+                assign = self._consumer.incremental_assign if is_cooperative else self._consumer.assign
+                assign([_start_of(partition) for partition in added])
                 self._worker.partitions = self._worker.partitions | {(it.topic, it.number): it for it in added}
             self._process.status.met("group")
         self._note_rebalance()

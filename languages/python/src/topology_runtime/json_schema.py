@@ -342,6 +342,9 @@ class JsonSchema(Schema):
         encode = self.key_encoder(b"")
         return lambda value: _ESCAPED.sub(_as_in_connect, encode(value))
 
+    def without_framing(self, *, is_key: bool) -> tuple[Callable[[Any], bytes], Callable[[bytes], Any]]:
+        return self.plain_key_encoder() if is_key else self.encoder(b""), self.reader(0)
+
     def decoder(self, writer: WriterSchema, alternatives: Sequence[Schema]) -> Callable[[bytes], Any]:
         return self.reader(FRAME_LENGTH)
 

@@ -19,7 +19,7 @@ from .id_header import display_id
 from .logs import log
 from .message import Message, Record, offset_of, timestamp_of
 from .metrics import BUCKETS, TopicMetrics
-from .output import BaseOutput
+from .output import BaseOutput, inheritable
 from .partition import Partition, Segment
 from .process import Process, backoff
 from .sender import Outgoing, Sender, Target
@@ -69,6 +69,7 @@ class Processor:
         self.sender: Sender | None = None
         self.breaker = CircuitBreaker(max(1.0, service.backoff[1])) if self.delays or self.dead_letters else None
         self._output_class, self._targets = handlers.output, {it.topic: Target(it) for it in self.outputs}
+        self._inheritable = inheritable(service.inherited_headers)
         self._fetches: dict[tuple[object, int], Future[bool]] = {}
         process.metrics.topics.update({topic: TopicMetrics() for topic in (*self.routes, *self.delays)})
 
@@ -100,7 +101,7 @@ class Processor:
         (binding, handle), metrics = self.routes[partition.topic], self._process.metrics.topics[partition.topic]
         decode, topic = binding._decode, binding.topic.name
         context, new, clock, fast = self._process.context, object.__new__, time.monotonic, BUCKETS[0]
-        output = self._output_class(self._targets) if self._output_class else None
+        output = self._output_class(self._targets, self._inheritable) if self._output_class else None
         available, slow_count, slow_seconds, failure = length_hint(records), 0, 0.0, None
         began = segment.since = since = clock()
         self.check(partition)
@@ -183,7 +184,7 @@ class Processor:
         self, partition: Partition, segment: Segment, records: Sequence[Record], tries: int
     ) -> BaseException | None:
         """Decodes records, calls their handler and sends its output. Returns the failure."""
-        output = self._output_class(self._targets) if self._output_class else None
+        output = self._output_class(self._targets, self._inheritable) if self._output_class else None
         context = self._process.context if tries == 1 else replace(self._process.context, attempt=tries)
         failure: BaseException | None = None
         segment.since = None

@@ -76,6 +76,11 @@ class ProtobufSchema(Schema):
     def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         return self._framed(frame, _as_in_rust)
 
+    def without_framing(self, *, is_key: bool) -> tuple[Callable[[Any], bytes], Callable[[bytes], Any]]:
+        cls: Any = self.python_type
+        check = instance_of(cls)
+        return lambda value: cls.SerializeToString(check(value)), cls.FromString
+
     def _framed(self, frame: bytes, serialize: Callable[[Any], bytes]) -> Callable[[Any], bytes]:
         numbers = [0] if self._indexes == [0] else [len(self._indexes), *self._indexes]
         frame += b"".join(_varint(number << 1) for number in numbers)

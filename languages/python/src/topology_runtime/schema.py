@@ -71,6 +71,10 @@ class Schema(ABC):
         """As `encoder`, with exactly the bytes of a Rust service, because they select the partition."""
         return self.encoder(frame)
 
+    def without_framing(self, *, is_key: bool) -> tuple[Callable[[Any], bytes], Callable[[bytes], Any]]:
+        """The functions that write and read a value without a schema id."""
+        raise TypeError(f"{self.kind} cannot be read without a schema id")
+
     def as_writer(self) -> WriterSchema:
         """This schema, for the records that have its own id."""
         return WriterSchema(self.kind, self.contract.text)

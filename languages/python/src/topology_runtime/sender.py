@@ -2,7 +2,7 @@
 
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import Any, Protocol, TypeAlias
 
 from confluent_kafka import KafkaError, KafkaException
@@ -57,12 +57,23 @@ class Target:
     def __init__(self, binding: Binding[Any, Any]) -> None:
         self._name, self._key, self._value = binding.name, binding.keys.encode, binding.values.encode
         self._limit = binding.topic.max_message_bytes - _BATCH_OVERHEAD
+        self._headers = binding.headers
+        self.constant_names = frozenset(name for headers in binding.topic.headers for name in headers)
 
     def prepare(
-        self, key: Any, value: Any, headers: Headers | None, timestamp: int | None, partition: int | None
+        self,
+        key: Any,
+        value: Any,
+        headers: Headers | None,
+        timestamp: int | None,
+        partition: int | None,
+        replaced: Container[str] = (),
     ) -> Outgoing:
-        key, value = self._key(key), self._value(value)
+        """Encodes a record. It gets the topic's constant headers, except for those that are `replaced`."""
+        given, key, value = value, self._key(key), self._value(value)
         size, pairs = len(key or b"") + len(value or b""), None
+        if self.constant_names:
+            headers = [it for it in self._headers(given) if it[0] not in replaced] + header_list(headers or ())
         if headers is not None:
             pairs = header_list(headers)
             size += _size_of(pairs)

@@ -66,3 +66,6 @@ class ConsumerService(Service):
     deadline: float | None = None
     concurrency: int | None = None
     """If it is set, the handlers are coroutine functions."""
+    assignor: Literal["cooperative-sticky", "range", "roundrobin"] = "cooperative-sticky"
+    inherited_headers: Sequence[str] | None = None
+    """The headers that output inherits besides the trace context; `None` for all."""

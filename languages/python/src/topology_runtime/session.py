@@ -17,6 +17,7 @@ from .delivery import Delivery, DeliveryTracker, Receipt
 from .errors import SendError, ServiceError, describe
 from .first_batch import FirstBatchGate
 from .losses import Closing
+from .partitioner import PartitioningProducer
 from .process import FLUSH_TIMEOUT, WORK_TIMEOUT, Process
 from .sender import Client, Outgoing, Report, Sender, failure_of
 from .topic import Binding
@@ -42,6 +43,7 @@ class Session:
         self._bindings = bindings
         self._limits = {binding.name: binding.topic.max_message_bytes for binding in bindings}
         self._properties = process.config.producer(self._limits.values())
+        self._properties |= process.config.compression(binding.topic for binding in bindings)
         if tuning.IN_FLIGHT not in process.config.overrides:
             self._properties[tuning.IN_FLIGHT] = max_in_flight
         self.tracker = DeliveryTracker(process)
@@ -209,11 +211,15 @@ class Session:
                 return
             self._routes = dict.fromkeys(self._limits, client.produce)
             self.tracker.is_pipelined = tuning.is_pipelined(self._properties)
+            crc32 = [binding.name for binding in self._bindings if binding.topic.partitioner == "crc32"]
             if self.tracker.is_pipelined:
                 properties = self._properties | ({"linger.ms": 0} if self._is_distant else {})
-                partitioners = cluster.partitioners(client, self._limits, properties)
+                partitioners = cluster.partitioners(client, self._limits, crc32, properties)
                 self._gates = [FirstBatchGate(client.produce, it, properties) for it in partitioners.values()]
                 self._routes = {topic: gate.produce for topic, gate in zip(partitioners, self._gates, strict=True)}
+            elif crc32:
+                partitioners = cluster.partitioners(client, crc32, crc32, self._properties)
+                self._routes |= dict.fromkeys(crc32, PartitioningProducer(client, partitioners).produce)
             self.is_open = True
         self.process.started()
         self.startup_ended.set()

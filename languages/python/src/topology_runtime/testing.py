@@ -111,7 +111,7 @@ class Written:
         return [
             Message(
                 binding.decode_key(record.key()),
-                binding.decode_value(record.value()),
+                binding.decode_value(record.value(), headers_of(record)),
                 topic=topic.name,
                 offset=record.offset() or 0,
                 timestamp=timestamp_of(record),
@@ -220,7 +220,7 @@ class Harness(Written):
     def _encode(self, topic: Topic[K, V], key: K, value: V, timestamp: int | None, headers: Headers) -> Record:
         binding = self._input(topic)
         encoded = (binding.encode_key(key), binding.encode_value(value))
-        return self._cluster.record(topic.name, *encoded, timestamp, header_list(headers))
+        return self._cluster.record(topic.name, *encoded, timestamp, binding.headers(value) + header_list(headers))
 
     def _run(self, work: Coroutine[Any, None, Outcome]) -> Outcome:
         if self._service.concurrency:

@@ -1,11 +1,11 @@
 """A topic of the manifest, and its binding to a cluster: its name there, and the encoding of its keys and values.
 
-Keys and values with a schema have Confluent's wire format, except for plain JSON. The others match Kafka's built-in
-serializers.
+Keys and values with a schema have Confluent's wire format, unless they are declared without framing. The others match
+Kafka's built-in serializers.
 """
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Generic, Literal, TypeAlias, TypeVar
@@ -13,16 +13,15 @@ from typing import Any, Generic, Literal, TypeAlias, TypeVar
 from .config import MAX_MESSAGE_BYTES, Config
 from .errors import DecodeError, EncodeError, RegistryError
 from .id_header import NAMES, display_id, prefix_of
-from .json_schema import JsonSchema
-from .message import Headers, Record, header_list, headers_of
+from .message import HeaderList, Headers, Record, header_list, headers_of
 from .registry import NotFoundError, Registry
 from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int64, mistyped
 
 K = TypeVar("K")
 V = TypeVar("V")
 
-Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]] | JsonSchema
-"""A built-in encoding, the allowed schemas with their subjects, or the schema of JSON without a schema id."""
+Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]] | Schema
+"""A built-in encoding, the allowed schemas with their subjects, or the schema of records without a schema id."""
 
 REGISTRATION_TIMEOUT = 5.0
 """How long a schema may be missing, because the followers of a registry learn of it later than its leader."""
@@ -43,6 +42,14 @@ class Topic(Generic[K, V]):
     max_message_bytes: int = MAX_MESSAGE_BYTES
     key_version: int | None = None
     """The registered version whose id keys are written with. `TOPOLOGY_KEY_VERSIONS` overrides it."""
+    partitioner: Literal["murmur2", "crc32"] = "murmur2"
+    compression: Literal["none", "gzip", "snappy", "lz4", "zstd"] = "lz4"
+    null_keys: bool = False
+    """Whether a key may be `None`."""
+    headers: Sequence[Mapping[str, str]] = ()
+    """The constant headers of each schema of `value`, in order."""
+    type_header: str | None = None
+    """The one of them that names the schema of a value, which then has no schema id."""
 
     def bind(self, config: Config) -> "Binding[K, V]":
         """The name and the encodings of this topic in an environment. Keep the result: it caches schemas."""
@@ -63,9 +70,22 @@ class Binding(Generic[K, V]):
         self.topic = topic
         self.name = prefix + topic.name
         """The name of the topic on the cluster."""
-        self.keys = Codec("key", topic.key, prefix, registry, is_nullable=False)
+        self.keys = Codec("key", topic.key, prefix, registry, is_nullable=topic.null_keys)
         self.keys.version = key_version or topic.key_version
-        self.values = Codec("value", topic.value, prefix, registry, is_nullable=topic.tombstones)
+        self._schemas = [schema for _, schema in topic.value] if isinstance(topic.value, list) else []
+        self._headers = [header_list(headers) for headers in topic.headers]
+        self.values: Codec
+        if topic.type_header is None:
+            self.values = Codec("value", topic.value, prefix, registry, is_nullable=topic.tombstones)
+        else:
+            self.values = _TypeHeaderCodec(topic, topic.type_header, self._schemas, registry)
+        self._reads_headers = bool(self.keys.schemas or self.values.schemas or topic.type_header)
+
+    def headers(self, value: V) -> HeaderList:
+        """The constant headers that a record with this value must have."""
+        if value is None or not self._headers:
+            return []
+        return list(self._headers[_index_of(self._schemas, value) if len(self._headers) > 1 else 0])
 
     def encode_key(self, key: K) -> bytes | None:
         """The bytes of a key."""
@@ -86,7 +106,7 @@ class Binding(Generic[K, V]):
     def _decode(self, record: Record) -> tuple[Any, Any]:
         """The key and the value of a record. It never blocks, but raises `UnknownSchema`."""
         try:
-            headers = headers_of(record) if self.keys.schemas or self.values.schemas else None
+            headers = headers_of(record) if self._reads_headers else None
         except DecodeError:
             headers = None
         if not headers:
@@ -115,7 +135,7 @@ class Codec:
     def __init__(self, side: str, format_: Format, prefix: str, registry: Registry, *, is_nullable: bool) -> None:
         self._side, self._prefix, self._registry = side, prefix, registry
         self._is_nullable = is_nullable or format_ == "nothing"
-        registered = [] if isinstance(format_, str | JsonSchema) else format_
+        registered = [] if isinstance(format_, str | Schema) else format_
         self.schemas = [(_prefixed(prefix, subject), it) for subject, it in registered]
         self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
         self.version: int | None = None
@@ -129,9 +149,8 @@ class Codec:
         if isinstance(format_, str):
             self._write, self._read = _BUILT_IN[format_]
             self.decode = self._decode_plain
-        elif isinstance(format_, JsonSchema):
-            self._write = format_.plain_key_encoder() if side == "key" else format_.encoder(b"")
-            self._read = format_.reader(0)
+        elif isinstance(format_, Schema):
+            self._write, self._read = format_.without_framing(is_key=side == "key")
             self.decode = self._decode_plain
 
     def encode(self, value: Any) -> bytes | None:
@@ -224,13 +243,7 @@ class Codec:
 
     def _write_framed(self, value: Any) -> bytes:
         """Writes the first value of a class, or one whose class does not identify its schema."""
-        candidates = [it for it in self.schemas if it[1].python_type and isinstance(value, it[1].python_type)]
-        candidates = candidates or [it for it in self.schemas if len(self.schemas) == 1 or not it[1].python_type]
-        if len(candidates) > 1:
-            candidates = [it for it in candidates if _accepts(it[1], value)]
-        if len(candidates) != 1:
-            raise mistyped(f"exactly one of {', '.join(it.contract.name for _, it in self.schemas)}", value)
-        subject, schema = candidates[0]
+        subject, schema = self.schemas[_index_of([schema for _, schema in self.schemas], value)]
         if schema not in self._encoders:
             self.look_up(subject, schema)
         return self._encoders[schema](value)
@@ -273,6 +286,38 @@ class Codec:
 
     def _poison(self, reason: str) -> DecodeError:
         return DecodeError(f"its {self._side} cannot be decoded: {reason}")
+
+
+class _TypeHeaderCodec(Codec):
+    """Plain JSON of several schemas, whose type a header names."""
+
+    def __init__(self, topic: Topic[Any, Any], header: str, schemas: Sequence[Schema], registry: Registry) -> None:
+        super().__init__("value", "bytes", "", registry, is_nullable=topic.tombstones)
+        codecs = [Codec("value", schema, "", registry, is_nullable=False) for schema in schemas]
+        self._header = header
+        self._by_text = {headers[header]: codec for headers, codec in zip(topic.headers, codecs, strict=True)}
+        self._write = lambda value: codecs[_index_of(schemas, value)]._write(value)
+        self.decode = lambda payload: self.decode_with(payload, {})
+
+    def decode_with(self, payload: bytes | None, headers: Mapping[str, bytes | None]) -> Any:
+        if payload is None:
+            return self._null()
+        text = (headers.get(self._header) or b"").decode(errors="replace")
+        if text not in self._by_text:
+            found, expected = f"`{text}`" if text else "missing", "`, `".join(self._by_text)
+            raise self._poison(f"the header `{self._header}` is {found}, but must be one of `{expected}`")
+        return self._by_text[text].decode(payload)
+
+
+def _index_of(schemas: Sequence[Schema], value: Any) -> int:
+    """The position of a value's schema."""
+    candidates = [it for it in schemas if it.python_type and isinstance(value, it.python_type)]
+    candidates = candidates or [it for it in schemas if len(schemas) == 1 or not it.python_type]
+    if len(candidates) > 1:
+        candidates = [it for it in candidates if _accepts(it, value)]
+    if len(candidates) != 1:
+        raise mistyped(f"exactly one of {', '.join(it.contract.name for it in schemas)}", value)
+    return schemas.index(candidates[0])
 
 
 def _frame(schema_id: int) -> bytes:

@@ -16,7 +16,7 @@ use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
 use crate::admin::reader::MergingReader;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::engine::RawRecord;
-use crate::librdkafka::partitions::partition_of;
+use crate::schema::topic::Partitioner;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::placement::{self, Placement};
 use crate::streams::query::json::Kind;
@@ -103,12 +103,13 @@ impl Split<'_> {
 
     /// The new partition of a state-store key. A key with a schema is hashed as producers write it.
     fn target(&self, layout: KeyLayout, key: &[u8]) -> Option<i32> {
-        let Kind::Event = layout.kind else { return Some(partition_of(key, self.growth.count)) };
+        let partitioner = self.growth.inputs.first().map_or(Partitioner::Murmur2, |input| input.partitioner);
+        let Kind::Event = layout.kind else { return Some(partitioner.partition_of(key, self.growth.count)) };
         let (schema, body) = key.split_first()?;
         if !layout.is_framed {
             let mut plain = body.to_vec();
             escape_like_connect(&mut plain, 0);
-            return Some(partition_of(&plain, self.growth.count));
+            return Some(partitioner.partition_of(&plain, self.growth.count));
         }
         let input = self.growth.inputs.iter().find(|input| !input.key.registered().is_empty())?;
         let framed = input.key.framed(usize::from(*schema), body);

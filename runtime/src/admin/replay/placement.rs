@@ -7,8 +7,9 @@ use std::collections::HashMap;
 use crate::admin::driver::error;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::engine::RawRecord;
-use crate::librdkafka::partitions::partition_of;
 use crate::record::error::SendError;
+use crate::schema::topic::Partitioner;
+use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::placement::{self, Placement, StateTopics};
 
@@ -16,19 +17,22 @@ use crate::streams::checkpoint::placement::{self, Placement, StateTopics};
 pub(super) struct Placements {
     sub_topologies: Vec<StateTopics>,
     counts: HashMap<String, i32>,
+    partitioners: HashMap<&'static str, Partitioner>,
     /// The recorded placements, by changelog and partition.
     recorded: HashMap<(&'static str, i32), Placement>,
-    /// For each source topic, the partition and offset of a record that murmur2 would place elsewhere.
+    /// For each source topic, the partition and offset of a record that its partitioner would place elsewhere.
     misplaced: HashMap<&'static str, (i32, i64)>,
 }
 
 impl Placements {
-    pub(super) fn new(sub_topologies: Vec<StateTopics>, counts: HashMap<String, i32>) -> Self {
-        Self { sub_topologies, counts, recorded: HashMap::new(), misplaced: HashMap::new() }
+    pub(super) fn new(sub_topologies: Vec<StateTopics>, inputs: &[TopicSchemas], counts: HashMap<String, i32>) -> Self {
+        let partitioners = inputs.iter().map(|input| (input.topic, input.partitioner)).collect();
+        Self { sub_topologies, counts, partitioners, recorded: HashMap::new(), misplaced: HashMap::new() }
     }
 
     pub(super) fn observe_source(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
-        if raw.key.is_some_and(|key| partition_of(key, self.count(topic)) != raw.partition) {
+        let partitioner = self.partitioners.get(topic).copied().unwrap_or(Partitioner::Murmur2);
+        if raw.key.is_some_and(|key| partitioner.partition_of(key, self.count(topic)) != raw.partition) {
             self.misplaced.entry(topic).or_insert((raw.partition, raw.offset));
         }
     }

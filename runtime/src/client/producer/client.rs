@@ -27,14 +27,15 @@ use super::ack_watch::AckWatch;
 use super::acks::{AckBatch, AckRegistry};
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::{Limits, Refusal};
-use super::partitioner::Partitioner;
+use super::partitioner::PartitionSelector;
 use super::pipeline::Pipeline;
 use super::progress::TransactionProgress;
 use super::queued::{QueuedRecords, WrittenRecords};
 use super::transactor::{TransactionReports, WriterSlot};
 use crate::client::config;
-use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
+use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, TopicConfig, Writer, WriterContext};
 use crate::record::error::SendError;
+use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::metrics::ProducedTopic;
 use crate::service::readiness::Readiness;
 use crate::service::{Service, ServiceError};
@@ -64,10 +65,11 @@ pub(crate) struct ProducerClient {
 /// The state that the delivery report thread shares with senders.
 pub(crate) struct ClientState {
     topics: Vec<(&'static str, Arc<ProducedTopic>)>,
+    topic_configs: Vec<TopicConfig>,
     pub(crate) ack_registry: Arc<AckRegistry>,
     pub(crate) queued: QueuedRecords,
     pub(crate) limits: Limits,
-    pub(super) partitioner: Partitioner,
+    pub(super) partitioner: PartitionSelector,
     /// The longer `transaction.timeout.ms` that new clients need, or 0. `None` if the user has set a timeout.
     extended_timeout_ms: Option<AtomicUsize>,
     /// The shortest of those timeouts that the brokers have refused.
@@ -84,18 +86,19 @@ impl ProducerClient {
     /// Creates a client for these topics. A record refers to its topic by its index in `topics`.
     pub(crate) fn connect(
         config: &ClientConfig,
-        topics: &[&'static str],
+        topics: &[TopicSchemas],
         service: &Service,
     ) -> Result<Self, ServiceError> {
         let has_timeout = ["transaction.timeout.ms", "message.timeout.ms"]
             .iter()
             .any(|property| config::is_overridden(service, property));
         let state = Arc::new(ClientState {
-            topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
+            topics: topics.iter().map(|it| (it.topic, service.metrics().produced(it.topic))).collect(),
+            topic_configs: topics.iter().map(|topic| config::topic_config(service, config, topic)).collect(),
             ack_registry: Arc::default(),
             queued: QueuedRecords::default(),
             limits: Limits::new(topics.len()),
-            partitioner: Partitioner::new(topics.len(), config),
+            partitioner: PartitionSelector::new(topics, config),
             extended_timeout_ms: (!has_timeout).then(AtomicUsize::default),
             refused_timeout_ms: AtomicUsize::new(usize::MAX),
             ends: Mutex::default(),
@@ -108,7 +111,7 @@ impl ProducerClient {
         // A second client cannot take part in the transactions of the first.
         let resender = config.get("transactional.id").is_none().then_some(resender);
         let callbacks = Callbacks::new(config, &state, resender);
-        let writer = PolledWriter::new(config, topics, callbacks)?;
+        let writer = PolledWriter::new(config, callbacks)?;
         let mut tasks = JoinSet::new();
         // For a transactional client, the commit thread handles fatal errors, and may replace the client.
         if config.get("transactional.id").is_none() {
@@ -137,7 +140,7 @@ impl ProducerClient {
             tracing::warn!("the brokers write a transaction so slowly that its timeout is raised to {timeout} ms");
             config.set("transaction.timeout.ms", timeout.to_string()).set("message.timeout.ms", timeout.to_string());
         }
-        PolledWriter::new(&config, &self.state.topic_names(), Callbacks::new(&config, &self.state, None))
+        PolledWriter::new(&config, Callbacks::new(&config, &self.state, None))
     }
 
     pub(crate) fn writer(&self) -> &PolledWriter {
@@ -224,8 +227,9 @@ pub(crate) struct PolledWriter {
 }
 
 impl PolledWriter {
-    fn new(config: &ClientConfig, topics: &[&str], callbacks: Callbacks) -> Result<Self, ServiceError> {
-        let writer = Arc::new(Writer::connect(config, topics, callbacks).map_err(ServiceError::client)?);
+    fn new(config: &ClientConfig, callbacks: Callbacks) -> Result<Self, ServiceError> {
+        let state = Arc::clone(&callbacks.state);
+        let writer = Arc::new(Writer::connect(config, &state.topic_configs, callbacks).map_err(ServiceError::client)?);
         let is_closing = Arc::new(AtomicBool::new(false));
         let (polled, closing) = (Arc::clone(&writer), Arc::clone(&is_closing));
         let poll = move || {
@@ -271,7 +275,7 @@ impl Callbacks {
             transaction: TransactionReports::default(),
             progress: TransactionProgress::of(config),
             pipeline: Pipeline::of(config),
-            chooses_partitions: Partitioner::applies_to(config),
+            chooses_partitions: PartitionSelector::applies_to(config),
             ack_watch: Mutex::new(AckWatch::new(config)),
         }
     }
@@ -440,7 +444,7 @@ impl SingleRecordWriter {
         let mut config = self.config.clone();
         config.set("batch.num.messages", "1").set(config::IN_FLIGHT, "1");
         let callbacks = Callbacks::new(&config, &self.state, None);
-        match PolledWriter::new(&config, &topics, callbacks) {
+        match PolledWriter::new(&config, callbacks) {
             Ok(polled) => Some(polled),
             Err(error) => {
                 tracing::error!("cannot create the producer that resends the records of a refused batch: {error}");

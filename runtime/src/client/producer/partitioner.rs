@@ -12,20 +12,21 @@ use rdkafka::statistics::Topic;
 
 use crate::client::config::{IN_FLIGHT, STICKY_LINGER};
 use crate::librdkafka::Outgoing;
-use crate::librdkafka::partitions::partition_of;
+use crate::schema::topic::Partitioner;
+use crate::schema::topic_schemas::TopicSchemas;
 
 /// How many bytes of records without a key go to a partition before it is the turn of the next.
 const STICKY_BYTES: usize = 64 << 10;
 
-pub(crate) struct Partitioner {
+pub(crate) struct PartitionSelector {
     topics: Vec<TopicPartitions>,
     rotations: AtomicUsize,
     /// The key that stands for a missing one. `partitioner=murmur2` keeps such records in one partition.
     default_key: Option<&'static [u8]>,
 }
 
-#[derive(Default)]
 struct TopicPartitions {
+    partitioner: Partitioner,
     /// 0 until the cluster has reported the topic.
     count: AtomicI32,
     sticky: Mutex<Sticky>,
@@ -40,16 +41,20 @@ struct Sticky {
     rotations: usize,
 }
 
-impl Partitioner {
+impl PartitionSelector {
     /// Whether the runtime chooses the partitions for a client with these properties.
     pub(super) fn applies_to(config: &ClientConfig) -> bool {
         config.get(IN_FLIGHT) != Some("1") && config.get(STICKY_LINGER).is_none()
     }
 
-    pub(super) fn new(topics: usize, config: &ClientConfig) -> Self {
+    pub(super) fn new(topics: &[TopicSchemas], config: &ClientConfig) -> Self {
         let default_key = (config.get("partitioner") == Some("murmur2")).then_some(b"".as_slice());
-        let topics = (0..topics).map(|_| TopicPartitions::default()).collect();
-        Self { topics, rotations: AtomicUsize::new(0), default_key }
+        let unreported = |topic: &TopicSchemas| TopicPartitions {
+            partitioner: topic.partitioner,
+            count: AtomicI32::new(0),
+            sticky: Mutex::default(),
+        };
+        Self { topics: topics.iter().map(unreported).collect(), rotations: AtomicUsize::new(0), default_key }
     }
 
     /// The record's partition, or `None` if that depends on a topic that the cluster has not reported yet.
@@ -62,7 +67,7 @@ impl Partitioner {
         let topic = self.topics.get(record.topic)?;
         if let Some(key) = record.key.or(self.default_key) {
             let count = topic.count.load(Ordering::Relaxed);
-            return (count > 0).then(|| partition_of(key, count));
+            return (count > 0).then(|| topic.partitioner.partition_of(key, count));
         }
         let rotations = self.rotations.load(Ordering::Relaxed);
         let mut sticky = topic.sticky();

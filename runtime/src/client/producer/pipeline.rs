@@ -13,7 +13,7 @@ use super::acks::AckBatch;
 use super::client::Callbacks;
 use super::delivery::Ticket;
 use super::gate::{Gate, Release};
-use super::partitioner::Partitioner;
+use super::partitioner::PartitionSelector;
 use crate::librdkafka::{Outgoing, Receipt, Refused, Writer};
 
 /// Enqueueing this many records can outlast `linger.ms`, so their partition is paused meanwhile to keep them in one batch.
@@ -30,7 +30,7 @@ pub(super) struct Pipeline {
 impl Pipeline {
     /// `None` if the client sends one request at a time, chooses partitions itself, or can abort what it has written.
     pub(super) fn of(config: &ClientConfig) -> Option<Self> {
-        let is_needed = Partitioner::applies_to(config) && config.get("transactional.id").is_none();
+        let is_needed = PartitionSelector::applies_to(config) && config.get("transactional.id").is_none();
         is_needed.then(|| Self { gate: Mutex::new(Gate::new(config)), releasing: Mutex::default() })
     }
 

@@ -113,13 +113,15 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
         BUFFER.with_borrow_mut(|buffer| {
             buffer.clear();
             let (number, key, value) = self.producer.encode(&self.topic, self.key.get(), self.value.get(), buffer)?;
+            let constants = self.producer.constant_headers::<V>(number, self.value.get());
+            let all = (!constants.is_empty()).then(|| [constants, &self.headers].concat());
             let record = Outgoing {
                 topic: number,
                 partition: self.partition,
                 key: key.of(buffer),
                 value: value.of(buffer),
                 timestamp: self.timestamp,
-                headers: &self.headers,
+                headers: all.as_ref().unwrap_or(&self.headers),
                 earlier: Compaction::Keep,
             };
             #[cfg(feature = "opentelemetry")]

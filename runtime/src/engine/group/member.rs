@@ -36,7 +36,7 @@ use crate::engine::failure_router::FailureRouter;
 use crate::engine::flow_check::FlowCheck;
 use crate::engine::offset_metadata::MemberMetadata;
 use crate::engine::partition_state::PartitionState;
-use crate::engine::policy::{OnError, Start};
+use crate::engine::policy::{Assignor, OnError, Start};
 use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
 use crate::engine::savepoint::SavepointExchange;
 use crate::engine::transactions::Transactions;
@@ -57,6 +57,7 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Membership {
     pub(crate) group: &'static str,
     pub(crate) start: Start,
+    pub(crate) assignor: Assignor,
     pub(crate) on_error: OnError,
     /// The number of records that are processed concurrently. `None` means one per partition.
     pub(crate) concurrency: Option<NonZeroUsize>,
@@ -126,6 +127,7 @@ pub(crate) struct Member {
     savepoint: Option<Arc<SavepointExchange>>,
     on_gap: OnGap,
     pub(super) protocol: GroupProtocol,
+    assignor: Assignor,
     pub(super) shutdown: Shutdown,
     assignment: Mutex<Assignment>,
     /// The member id at the last assignment.
@@ -187,6 +189,7 @@ impl Member {
             savepoint: membership.hooks.savepoint.clone(),
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),
+            assignor: membership.assignor,
             shutdown: service.shutdown().clone(),
             assignment: Mutex::default(),
             assigned_to: Mutex::default(),

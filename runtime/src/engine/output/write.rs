@@ -5,12 +5,7 @@ use crate::client::producer::AckTracker;
 use crate::engine::failure::Attempt;
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::{Header, Outgoing};
-use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
-use crate::schema::id_header::{KEY_SCHEMA_ID, VALUE_SCHEMA_ID};
-
-/// Headers that describe one specific record, and that its output does not inherit.
-const UNINHERITED_HEADERS: [&str; 8] =
-    [CALL, EXPECTS, COMMAND, VERSION, STAMP, topology_codec::pack::HEADER, KEY_SCHEMA_ID, VALUE_SCHEMA_ID];
+use crate::record::headers::{COMMAND, STAMP};
 
 impl Output {
     /// Whether [`write`](Self::write) has anything to do. Most records of a flow have no output, and so need no future.
@@ -41,11 +36,12 @@ impl Output {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
             let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
             let all: Vec<Header<'_>>;
-            let headers = match (staged.headers.is_empty(), &stamp) {
+            let headers = match (staged.headers.is_empty() && staged.removed_headers.is_empty(), &stamp) {
                 (true, None) => &inherited,
                 (true, Some(_)) if inherited.is_empty() => stamp.as_slice(),
                 _ => {
-                    all = inherited.iter().copied().chain(own).chain(stamp).collect();
+                    let retained = inherited.iter().copied().filter(|(name, _)| !staged.has_removed(name));
+                    all = retained.chain(own).chain(stamp).collect();
                     &all
                 }
             };
@@ -107,8 +103,7 @@ impl Output {
         let mut headers = raw.headers();
         // The events of an aggregate carry the id of their command.
         let has_command = self.command.headers.is_some();
-        let is_passed_on = |name: &[u8]| !UNINHERITED_HEADERS.iter().any(|own| own.as_bytes() == name);
-        headers.retain(|(name, _)| is_passed_on(name) || (has_command && *name == COMMAND.as_bytes()));
+        headers.retain(|(name, _)| self.inheritance.includes(name) || (has_command && *name == COMMAND.as_bytes()));
         headers
     }
 }

@@ -11,12 +11,13 @@ use std::sync::{PoisonError, RwLock};
 use topology_codec::SchemaFormat;
 
 use super::{MAGIC, SideSchemas};
-use crate::librdkafka::partitions::partition_of;
 use crate::schema::protobuf::{self, Outline};
 use crate::schema::registry::{Registry, RegistryError};
+use crate::schema::topic::Partitioner;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Partitioning {
+    partitioner: Partitioner,
     /// For each key schema, the subject that may pin its id.
     subjects: &'static [&'static str],
     pins: RwLock<Vec<Pin>>,
@@ -32,8 +33,8 @@ struct Pin {
 }
 
 impl Partitioning {
-    pub(super) fn new(subjects: &'static [&'static str]) -> Self {
-        Self { subjects, ..Self::default() }
+    pub(super) fn new(subjects: &'static [&'static str], partitioner: Partitioner) -> Self {
+        Self { partitioner, subjects, pins: RwLock::default(), partitions: AtomicI32::default() }
     }
 
     /// The subject that may pin the id of the key schema with this index.
@@ -85,10 +86,10 @@ impl Partitioning {
     pub(crate) fn partition_among(&self, key: &[u8], count: i32) -> i32 {
         // Without a subject there is no pin, and all tasks would contend for the lock.
         if self.subjects.is_empty() {
-            return partition_of(key, count);
+            return self.partitioner.partition_of(key, count);
         }
         let pins = self.pins.read().unwrap_or_else(PoisonError::into_inner);
         let pinned = pins.iter().find_map(|pin| Some([&pin.hashed, key.strip_prefix(&*pin.written)?].concat()));
-        partition_of(pinned.as_deref().unwrap_or(key), count)
+        self.partitioner.partition_of(pinned.as_deref().unwrap_or(key), count)
     }
 }

@@ -186,7 +186,7 @@ async fn keys_stay_in_the_partitions_of_their_pinned_id() {
     use crate::librdkafka::partitions::partition_of;
 
     let (registry, keys) = (pinning_registry().await, several());
-    let partitioning = Partitioning::new(&["pinned", "absent", "pinned", "foreign"]);
+    let partitioning = Partitioning::new(&["pinned", "absent", "pinned", "foreign"], Partitioner::Murmur2);
     for number in 0..3 {
         partitioning.look_up(&keys, number, &registry).await.unwrap();
     }

@@ -32,14 +32,12 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
         "enable.auto.offset.store" => Some("offsets are committed only after their records are processed"),
         "enable.idempotence" => unless(&["true"], "without it a retry could write a record twice or out of order"),
         "acks" => unless(&["all", "-1"], "records could be lost when a broker fails"),
-        "partitioner" => {
-            unless(&["murmur2_random", "murmur2"], "keys would land in other partitions than those of Java clients")
-        }
+        "partitioner" => unless(&["murmur2_random", "murmur2"], "the manifest sets the `partitioner` of each topic"),
         "group.id" => Some("the manifest sets the consumer group"),
         "auto.offset.reset" => Some("the manifest sets where a new group starts (`start`)"),
         "bootstrap.servers" => Some("set TOPOLOGY_BOOTSTRAP_SERVERS"),
         "partition.assignment.strategy" => {
-            unless(&["cooperative-sticky"], "all members of a group must use the same strategy")
+            unless(&["cooperative-sticky"], "the manifest sets the strategy of a consumer (`assignor`)")
         }
         "transactional.id" => {
             Some("it is derived from the group and the instance, so that a restarted instance fences its predecessor")

@@ -19,7 +19,7 @@ use super::guard::CheckpointGuard;
 use crate::engine::RawRecord;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::worker::TaskContext;
-use crate::librdkafka::partitions::partition_of;
+use crate::schema::topic::Partitioner;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 use crate::streams::erased::StateType;
@@ -40,8 +40,8 @@ pub(crate) struct StateTopics {
 
 /// The partition to which the state of a record's key has moved, if the producer still uses an earlier partition count.
 #[inline]
-pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i32> {
-    let (original, partition) = (placement.original?, partition_of(raw.key?, placement.count));
+pub(crate) fn moved_state(placement: Placement, partitioner: Partitioner, raw: &RawRecord<'_>) -> Option<i32> {
+    let (original, partition) = (placement.original?, partitioner.partition_of(raw.key?, placement.count));
     (partition != raw.partition && partition % original == raw.partition % original).then_some(partition)
 }
 

@@ -16,7 +16,6 @@ use std::{fmt, io};
 
 use crate::engine::failure::Side;
 use crate::engine::{Failure, RawRecord};
-use crate::librdkafka::partitions::partition_of;
 use crate::schema::format::{Format, Nothing};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
@@ -141,7 +140,7 @@ impl GlobalTable {
             writer.deleted.push_back((now, key.clone()));
         }
         let (partition, timestamp) = (raw.partition, raw.timestamp.unwrap_or(i64::MIN));
-        let own_partition = || Some(partition_of(raw.key?, writer.partitions?));
+        let own_partition = || Some(self.schemas.partitioner.partition_of(raw.key?, writer.partitions?));
         let (is_latest, undeleted) = match &self.rows {
             Rows::Memory(rows) => {
                 let mut rows = rows.write().unwrap_or_else(PoisonError::into_inner);
@@ -308,7 +307,7 @@ mod tests {
         let globals = Globals(vec![GlobalTable::of(NAMES)]);
         globals.0[0].writer().partitions = Some(3);
         for key in (0..20).map(key) {
-            let own = partition_of(key.as_bytes(), 3);
+            let own = crate::librdkafka::partitions::partition_of(key.as_bytes(), 3);
             let records = (0..3).map(|partition| (partition, 1, Some(if partition == own { "new" } else { "old" })));
             assert_eq!(apply(&globals, &key, records).as_deref(), Some("new"));
         }

@@ -1,12 +1,11 @@
-//! Checks whether generated producers would give sampled keys the same bytes and the same partitions.
+//! Checks whether generated producers would give sampled keys the same bytes.
 
 use records::encode::Encoder;
 use records::frame::Frame;
-use records::internal::{crc32_partition_of, message_name};
-use records::partitioner::partition_of;
+use records::internal::message_name;
 use schema::Format;
 use serde_json::Value;
-use topology::import::internal::{Catalog, KeyPlacement, VersionKey, json_key_project};
+use topology::import::internal::{Catalog, VersionKey, json_key_project};
 
 use crate::operations::context::json_key::JsonKey;
 
@@ -37,12 +36,4 @@ impl KeyEncoder {
             Self::Json(json) => json.rewrite(key).is_ok_and(|key| key.to_string().as_bytes() == payload),
         }
     }
-}
-
-/// Counts a key that was found in one of `count` partitions.
-pub(super) fn add_placement(key: &[u8], partition: i32, count: i32, placement: &mut KeyPlacement) {
-    placement.sampled += 1;
-    placement.misplaced += usize::from(partition_of(key, count) != Some(partition));
-    // By default, librdkafka gives an empty key a random partition.
-    placement.contradicts_crc32 |= !key.is_empty() && crc32_partition_of(key, count) != Some(partition);
 }

@@ -15,8 +15,8 @@ use topology::import::FoundTopic;
 use topology::import::internal::{Catalog, TopicSample};
 use topology::internal::ir::Side;
 
-use super::keys::add_placement;
 use super::writers::{Classifier, SchemaIndex};
+use crate::operations::context::key_placement::add_placement;
 
 /// The values that are sampled at each end of a topic, and the size of a fetch. Its partitions share both.
 const TOPIC_VALUES: i64 = 1000;
@@ -200,6 +200,7 @@ impl Batch<'_> {
                 if let Some(key) = record.key() {
                     add_placement(key, scan.partition.1, count, &mut sample.placement);
                 }
+                sample.codecs.extend(record.codec());
                 scan.values += i64::from(record.value().is_some());
             }
             if scan.values < scan.max_values { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }

@@ -210,6 +210,10 @@ impl EncodingComparison<'_> {
             Payload::Schema(_) | Payload::OneOf(_) if !topic.is_unframed(side) => {
                 payload.schema_id().is_some() || payload.has_id_header
             }
+            // No Protobuf field has the number 0.
+            _ if side == Side::Value && self.topology.plain_message(topic).is_some() => {
+                !payload.head.starts_with(&[0]) && !payload.has_id_header
+            }
             Payload::Schema(id)
                 if side == Side::Key && record::fields(&self.topology[id], &self.topology.avro).is_some() =>
             {

@@ -64,6 +64,9 @@ pub(super) struct RecordOutline {
     timestamp: Option<i64>,
     /// Orders records with equal timestamps, whichever broker responds first.
     leader: i32,
+    pub(super) partition: i32,
+    /// Empty for a null key.
+    pub(super) key_bytes: Vec<u8>,
     key: Option<PayloadOutline>,
     value: Option<PayloadOutline>,
 }
@@ -77,7 +80,7 @@ pub(super) struct PayloadOutline {
 }
 
 impl RecordOutline {
-    fn of(record: &LogRecord<'_>, leader: i32) -> Self {
+    fn of(record: &LogRecord<'_>, partition: i32, leader: i32) -> Self {
         let outline = |bytes: &[u8], header: &str| PayloadOutline {
             head: bytes[..bytes.len().min(HEAD_BYTES)].to_vec(),
             length: bytes.len(),
@@ -87,6 +90,8 @@ impl RecordOutline {
         Self {
             timestamp: record.timestamp(),
             leader,
+            partition,
+            key_bytes: record.key().unwrap_or_default().to_vec(),
             key: record.key().map(|bytes| outline(bytes, SchemaHeader::KEY)),
             value: record.value().map(|bytes| outline(bytes, SchemaHeader::VALUE)),
         }
@@ -261,7 +266,7 @@ async fn fetch(
                 if let LogEntry::Record(record) = entry
                     && !record.is_aborted
                 {
-                    records.push(RecordOutline::of(&record, leader));
+                    records.push(RecordOutline::of(&record, position.partition.1, leader));
                 }
                 ControlFlow::Continue(())
             });

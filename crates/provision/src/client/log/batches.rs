@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 
 use bytes::{Buf as _, Bytes};
-use krafka::__private::protocol::{FetchPartitionResponse, Record, RecordBatch, RecordBatchHeader, TimestampType};
+use krafka::__private::protocol::{
+    Compression, FetchPartitionResponse, Record, RecordBatch, RecordBatchHeader, TimestampType,
+};
 
 use super::client::LogError;
 use super::legacy;
@@ -200,6 +202,18 @@ impl LogRecord<'_> {
     /// Whether it was produced in a transaction.
     pub fn is_transactional(&self) -> bool {
         self.batch.attributes.is_transactional
+    }
+
+    /// The `compression.type` of its batch, unless that is uncompressed.
+    #[doc(hidden)]
+    pub fn codec(&self) -> Option<&'static str> {
+        match self.batch.attributes.compression {
+            Compression::Gzip => Some("gzip"),
+            Compression::Snappy => Some("snappy"),
+            Compression::Lz4 => Some("lz4"),
+            Compression::Zstd => Some("zstd"),
+            _ => None,
+        }
     }
 
     /// Its key.

@@ -223,7 +223,7 @@ impl<'t> Converter<'t> {
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;
-        if name == "Json" && topic.is_unframed(self.side) {
+        if name == "Json" && topic.is_unframed(self.side) && !self.is_plain_message(topic) {
             return self.json_settings(topic).map(labelled);
         }
         // `ByteArrayConverter` passes the bytes of a record on unchanged.
@@ -244,6 +244,7 @@ impl<'t> Converter<'t> {
             Payload::String => ("org.apache.kafka.connect.storage.StringConverter", &["Json"]),
             Payload::Int => ("org.apache.kafka.connect.converters.IntegerConverter", &[]),
             Payload::Long => ("org.apache.kafka.connect.converters.LongConverter", &[]),
+            _ if self.is_plain_message(topic) => ("org.apache.kafka.connect.converters.ByteArrayConverter", &[]),
             _ if topic.is_unframed(self.side) => (JSON, &["String"]),
             Payload::Schema(_) | Payload::OneOf(_) => {
                 let schema = *self.topology.schemas_of(payload).first()?;
@@ -254,6 +255,10 @@ impl<'t> Converter<'t> {
                 }
             }
         })
+    }
+
+    fn is_plain_message(&self, topic: &Topic) -> bool {
+        self.side == Side::Value && self.topology.plain_message(topic).is_some()
     }
 
     /// Checks the settings of `JsonConverter` for a topic of plain JSON.

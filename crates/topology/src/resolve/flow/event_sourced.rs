@@ -38,6 +38,7 @@ pub(in crate::resolve) fn aggregate<'t>(
         functions: Some(functions?),
         state,
         standby,
+        unknown_fields: None,
         idle: None,
         max_producer_delay: None,
         max_clock_skew: None,

@@ -103,7 +103,14 @@ pub(super) fn strategies(
     findings: &mut Findings,
 ) -> [Spanned<SubjectNameStrategy>; 2] {
     let default = || Spanned::new(SubjectNameStrategy::Topic, declared);
-    let Some(field) = fields.get("subject_name_strategy") else { return [default(), default()] };
+    let Some(field) = fields.get("subject_name_strategy") else {
+        // No client sees the subjects of values without a schema id, and several schemas need one each.
+        let is_list = fields.get("value").is_some_and(|field| field.one_or_many().len() > 1);
+        let is_unframed = fields.get("framing").is_some_and(|field| field.value.text() == "none");
+        let of_values =
+            if is_list && is_unframed { SubjectNameStrategy::TopicRecord } else { SubjectNameStrategy::Topic };
+        return [default(), Spanned::new(of_values, declared)];
+    };
     if let Kind::Mapping(_) = field.value.kind() {
         let Some(fields) = Fields::read(&STRATEGIES, None, field.key, field.value, findings) else {
             return [default(), default()];

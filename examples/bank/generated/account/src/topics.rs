@@ -34,4 +34,5 @@ pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvent
             "account-events-bank.Received",
             "account-events-bank.Refused",
         ],
-    );
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -23,5 +23,6 @@ pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvent
 
 /// The balance of each account, in cents.
 pub const BALANCES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "balances",
-);
+        "balances",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -18,4 +18,5 @@ pub const ACCOUNT_COMMANDS: Topic<
             "account-commands-bank.Transfer",
             "account-commands-bank.Credit",
         ],
-    );
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

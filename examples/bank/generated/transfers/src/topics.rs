@@ -18,7 +18,8 @@ pub const ACCOUNT_COMMANDS: Topic<
             "account-commands-bank.Transfer",
             "account-commands-bank.Credit",
         ],
-    );
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// The event log, keyed by account and retained forever.
 pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvents>> = Topic::new(

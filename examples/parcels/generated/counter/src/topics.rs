@@ -9,10 +9,12 @@ use topology_runtime::{Topic, format};
 pub const DISPATCHES: Topic<
     format::Protobuf<events::Parcel>,
     format::Protobuf<events::Dispatch>,
-> = Topic::new("dispatches");
+> = Topic::new("dispatches")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Customer complaints.
 pub const COMPLAINTS: Topic<
     format::Protobuf<events::Parcel>,
     format::Json<events::Complaint>,
-> = Topic::new("complaints");
+> = Topic::new("complaints")
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -21,16 +21,19 @@ pub const COMPLAINTS: Topic<
 pub const TRACKING: Topic<
     format::Protobuf<events::Parcel>,
     format::OneOf<events::Tracking>,
-> = Topic::new("tracking").with_value_subjects(&["parcels.Sent", "parcels.Lost"]);
+> = Topic::new("tracking")
+    .with_value_subjects(&["parcels.Sent", "parcels.Lost"])
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Notifications to customers.
 pub const NOTIFICATIONS: Topic<
     format::Protobuf<events::Parcel>,
     format::Json<events::Notification>,
-> = Topic::new("notifications");
+> = Topic::new("notifications")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Compensation for lost parcels.
 pub const CLAIMS: Topic<
     format::Protobuf<events::Parcel>,
     format::Protobuf<events::Claim>,
-> = Topic::new("claims");
+> = Topic::new("claims").with_compression(topology_runtime::topic::Compression::None);

@@ -9,7 +9,7 @@ use topology_runtime::{Topic, format};
 pub const TOTALS: Topic<
     format::Utf8,
     format::Nullable<format::PlainJson<events::Total>>,
-> = Topic::new("totals");
+> = Topic::new("totals").with_compression(topology_runtime::topic::Compression::None);
 
 /// The rows of table `public.customers`.
 pub const DB_PUBLIC_CUSTOMERS: Topic<

@@ -6,6 +6,5 @@ use crate::events;
 use topology_runtime::{Topic, format};
 
 /// Every order, keyed by its id.
-pub const ORDERS: Topic<format::Utf8, format::Avro<events::Order>> = Topic::new(
-    "orders",
-);
+pub const ORDERS: Topic<format::Utf8, format::Avro<events::Order>> = Topic::new("orders")
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -17,10 +17,12 @@ pub const PAYMENTS: Topic<format::Utf8, format::Avro<events::Payment>> = Topic::
 
 /// Revenue per region, emitted when each one-minute window closes.
 pub const REVENUE_PER_MINUTE: Topic<format::Utf8, format::Avro<events::Revenue>> = Topic::new(
-    "revenue-per-minute",
-);
+        "revenue-per-minute",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// How often each word occurs in order notes.
 pub const NOTE_WORDS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "note-words",
-);
+        "note-words",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -15,38 +15,38 @@
 use crate::events::*;
 
 /// The filter of stage `paid`.
-pub(crate) fn stage_paid(key: &str, event: &Order) -> bool {
+pub(crate) fn stage_paid(key: &(), event: &Order) -> bool {
     let status = event.status;
     let amount = event.amount;
     status == Status::Paid && amount > 0.0
 }
 
 /// The field `order_id` of stage `payment`.
-pub(crate) fn stage_payment_order_id(key: &str, event: &Order) -> impl Into<String> {
+pub(crate) fn stage_payment_order_id(key: &(), event: &Order) -> impl Into<String> {
     let id = event.id.as_str();
     id
 }
 
 /// The field `customer` of stage `payment`.
-pub(crate) fn stage_payment_customer(key: &str, event: &Order) -> impl Into<String> {
+pub(crate) fn stage_payment_customer(key: &(), event: &Order) -> impl Into<String> {
     let customer = event.customer.as_str();
     customer
 }
 
 /// The field `region` of stage `payment`.
-pub(crate) fn stage_payment_region(key: &str, event: &Order) -> Region {
+pub(crate) fn stage_payment_region(key: &(), event: &Order) -> Region {
     let region = event.region;
     region
 }
 
 /// The field `amount` of stage `payment`.
-pub(crate) fn stage_payment_amount(key: &str, event: &Order) -> f64 {
+pub(crate) fn stage_payment_amount(key: &(), event: &Order) -> f64 {
     let amount = event.amount;
     (amount * 100.0).round() / 100.0
 }
 
 /// The field `paid_at` of stage `payment`.
-pub(crate) fn stage_payment_paid_at(key: &str, event: &Order) -> TimestampMillis {
+pub(crate) fn stage_payment_paid_at(key: &(), event: &Order) -> TimestampMillis {
     let created_at = event.created_at;
     created_at
 }

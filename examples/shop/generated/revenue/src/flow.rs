@@ -7,7 +7,7 @@ use topology_runtime::{HandlerError, Output};
 
 /// Stage `orders`: reads the topic `orders`.
 pub(crate) fn stage_orders(
-    key: &str,
+    key: &Option<String>,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -17,12 +17,12 @@ pub(crate) fn stage_orders(
 
 /// Stage `paid`: forwards the records for which `status == Status::Paid && amount > 0.0` is true.
 fn stage_paid(
-    key: &str,
+    key: &Option<String>,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    if !expressions::stage_paid(key, event) {
+    if !expressions::stage_paid(&(), event) {
         return Ok(());
     }
     stage_payment(key, event, output)
@@ -30,27 +30,27 @@ fn stage_paid(
 
 /// Stage `payment`: maps each value to `payment`.
 fn stage_payment(
-    key: &str,
+    key: &Option<String>,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let event = events::Payment {
-        order_id: expressions::stage_payment_order_id(key, event).into(),
-        customer: expressions::stage_payment_customer(key, event).into(),
-        region: expressions::stage_payment_region(key, event),
-        amount: expressions::stage_payment_amount(key, event),
-        paid_at: expressions::stage_payment_paid_at(key, event),
+        order_id: expressions::stage_payment_order_id(&(), event).into(),
+        customer: expressions::stage_payment_customer(&(), event).into(),
+        region: expressions::stage_payment_region(&(), event),
+        amount: expressions::stage_payment_amount(&(), event),
+        paid_at: expressions::stage_payment_paid_at(&(), event),
     };
     stage_out(key, &event, output)
 }
 
 /// Stage `out`: writes to the topic `payments`.
 fn stage_out(
-    key: &str,
+    key: &Option<String>,
     event: &events::Payment,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(3);
-    output.send(&topics::PAYMENTS, key, event)
+    output.send(&topics::PAYMENTS.with_optional_keys(), key, event)
 }

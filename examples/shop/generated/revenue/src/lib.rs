@@ -59,7 +59,7 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .flow(topics::ORDERS, flow::stage_orders)
+        .flow(topics::ORDERS.with_optional_keys(), flow::stage_orders)
         .flow_record(FLOW_RECORD)
         .stages(&["orders", "paid", "payment", "out"])
         .sink(topics::PAYMENTS)

@@ -12,5 +12,6 @@ pub const ORDERS: Topic<format::Utf8, format::Avro<events::Order>> = Topic::new(
 
 /// Payments, keyed by order id.
 pub const PAYMENTS: Topic<format::Utf8, format::Avro<events::Payment>> = Topic::new(
-    "payments",
-);
+        "payments",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -5,4 +5,5 @@
 use topology_runtime::{Topic, format};
 
 /// Reviews, keyed by product.
-pub const REVIEWS: Topic<format::Utf8, format::Utf8> = Topic::new("reviews");
+pub const REVIEWS: Topic<format::Utf8, format::Utf8> = Topic::new("reviews")
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -19,5 +19,6 @@ pub const SUPPLIERS: Topic<
 
 /// The topic `offers`.
 pub const OFFERS: Topic<format::Utf8, format::Nullable<format::Avro<events::Offer>>> = Topic::new(
-    "offers",
-);
+        "offers",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

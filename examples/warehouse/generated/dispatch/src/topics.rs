@@ -20,21 +20,26 @@ pub const DELIVERIES: Topic<format::Utf8, format::Avro<events::Delivery>> = Topi
 
 /// By article.
 pub const MOVES: Topic<format::Utf8, format::Nullable<format::Avro<events::Moves>>> = Topic::new(
-    "moves",
-);
+        "moves",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Value of pieces sold but not yet shipped, in cents, by article.
-pub const OWED: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new("owed");
+pub const OWED: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new("owed")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// How many prices an article has had.
 pub const REPRICINGS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "repricings",
-);
+        "repricings",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Small deliveries, with one partition per loading ramp.
-pub const VANS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new("vans");
+pub const VANS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new("vans")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Large deliveries, with one partition per loading ramp.
 pub const TRUCKS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
-    "trucks",
-);
+        "trucks",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -12,18 +12,22 @@ pub const SHELVES: Topic<format::Utf8, format::Nullable<format::Avro<events::She
 
 /// The topic `stock`.
 pub const STOCK: Topic<format::Utf8, format::Nullable<format::Avro<events::Stock>>> = Topic::new(
-    "stock",
-);
+        "stock",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// The shelf that each article was last put on.
 pub const PLACES: Topic<format::Utf8, format::Nullable<format::Avro<events::Shelf>>> = Topic::new(
-    "places",
-);
+        "places",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Pieces to reorder, by article.
 pub const ORDERS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "orders",
-);
+        "orders",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Pieces that have been missing for days, by article.
-pub const REMINDERS: Topic<format::Utf8, format::Long> = Topic::new("reminders");
+pub const REMINDERS: Topic<format::Utf8, format::Long> = Topic::new("reminders")
+    .with_compression(topology_runtime::topic::Compression::None);

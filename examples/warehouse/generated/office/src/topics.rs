@@ -9,28 +9,32 @@ use topology_runtime::{Topic, format};
 pub const ARTICLES: Topic<
     format::Utf8,
     format::Nullable<format::Avro<events::Article>>,
-> = Topic::new("articles");
+> = Topic::new("articles").with_compression(topology_runtime::topic::Compression::None);
 
 /// The topic `suppliers`.
 pub const SUPPLIERS: Topic<
     format::Long,
     format::Nullable<format::Avro<events::Supplier>>,
-> = Topic::new("suppliers");
+> = Topic::new("suppliers").with_compression(topology_runtime::topic::Compression::None);
 
 /// The topic `shelves`.
 pub const SHELVES: Topic<format::Utf8, format::Nullable<format::Avro<events::Shelf>>> = Topic::new(
-    "shelves",
-);
+        "shelves",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// In cents, by article.
 pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "prices",
-);
+        "prices",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Pieces sold, by article.
-pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
+pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// By article.
 pub const DELIVERIES: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
-    "deliveries",
-);
+        "deliveries",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);

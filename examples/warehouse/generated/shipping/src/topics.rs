@@ -11,10 +11,13 @@ pub const DELIVERIES: Topic<format::Utf8, format::Avro<events::Delivery>> = Topi
 );
 
 /// In cents, by article.
-pub const POSTAGE: Topic<format::Utf8, format::Long> = Topic::new("postage");
+pub const POSTAGE: Topic<format::Utf8, format::Long> = Topic::new("postage")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Pieces shipped per ten-second window, by town.
-pub const LOADS: Topic<format::Utf8, format::Long> = Topic::new("loads");
+pub const LOADS: Topic<format::Utf8, format::Long> = Topic::new("loads")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Running total of pieces shipped per day, by town.
-pub const DAYS: Topic<format::Utf8, format::Long> = Topic::new("days");
+pub const DAYS: Topic<format::Utf8, format::Long> = Topic::new("days")
+    .with_compression(topology_runtime::topic::Compression::None);

@@ -20,15 +20,19 @@ pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::n
 pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
 
 /// In cents, by article.
-pub const TAKINGS: Topic<format::Utf8, format::Long> = Topic::new("takings");
+pub const TAKINGS: Topic<format::Utf8, format::Long> = Topic::new("takings")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Receipt lines, by article.
-pub const RECEIPTS: Topic<format::Utf8, format::Utf8> = Topic::new("receipts");
+pub const RECEIPTS: Topic<format::Utf8, format::Utf8> = Topic::new("receipts")
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// Moving average of pieces per sale, by article.
 pub const DEMAND: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
-    "demand",
-);
+        "demand",
+    )
+    .with_compression(topology_runtime::topic::Compression::None);
 
 /// The sales in each session window, by article.
-pub const RUSHES: Topic<format::Utf8, format::Utf8> = Topic::new("rushes");
+pub const RUSHES: Topic<format::Utf8, format::Utf8> = Topic::new("rushes")
+    .with_compression(topology_runtime::topic::Compression::None);

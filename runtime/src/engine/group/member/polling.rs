@@ -33,6 +33,7 @@ const STORE_INTERVAL: Duration = Duration::from_millis(100);
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
 /// How often end offsets are requested for partitions whose fetching is suspended.
 const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
+const ASSIGNOR: &str = "partition.assignment.strategy";
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Joins the group and processes records until the service shuts down.
@@ -49,6 +50,10 @@ pub(crate) async fn run(
     }
     let topics: Vec<&'static str> = names(&routes);
     let mut config = config::consumer_config(service, group);
+    // The consumer protocol has no such property.
+    if config.get(ASSIGNOR).is_some() && !config::is_overridden(service, ASSIGNOR) {
+        config.set(ASSIGNOR, membership.assignor.as_str());
+    }
     if service.settings().reads_uncommitted() {
         config.set("isolation.level", "read_uncommitted");
     }

@@ -18,9 +18,10 @@ impl Member {
             return config::note_client_error(error, reason, &self.readiness);
         }
         let reason = format!(
-            "cannot join group `{}`: its members do not offer the assignment strategy `cooperative-sticky`; stop all \
-             of those members, and this service joins and continues at their committed offsets",
-            self.group
+            "cannot join group `{}`: its members do not offer the assignment strategy `{}`; set the `assignor` of a \
+             consumer to theirs, or stop all of those members, and this service continues at their committed offsets",
+            self.group,
+            self.assignor.as_str()
         );
         if self.readiness.set_waiting(Need::Group, &reason) {
             tracing::warn!("{reason}");

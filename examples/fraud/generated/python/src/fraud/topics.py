@@ -8,6 +8,7 @@ PAYMENTS: _runtime.Topic[str, events.Payment] = _runtime.Topic(
     "payments",
     key="string",
     value=[("payments-value", _schemas.PAYMENT)],
+    compression="none",
 )
 """Each payment, keyed by card."""
 
@@ -15,5 +16,6 @@ VERDICTS: _runtime.Topic[str, events.Verdict] = _runtime.Topic(
     "verdicts",
     key="string",
     value=[("verdicts-value", _schemas.VERDICT)],
+    compression="none",
 )
 """The decision on each payment, keyed by card."""

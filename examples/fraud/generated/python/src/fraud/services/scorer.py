@@ -26,6 +26,7 @@ _SERVICE = _service.ConsumerService(
     then="dead_letter",
     retry_topics=[("fraud-scorer-retry", 0.0)],
     dead_letters="fraud-scorer-dead-letters",
+    inherited_headers=[],
 )
 
 
@@ -42,7 +43,11 @@ class Settings:
 
 
 class Output(_output.BaseOutput):
-    """The records that a handler writes. They are sent only if it returns."""
+    """The records that a handler writes. They are sent only if it returns.
+
+    `headers` are added to the inherited ones. `replace_headers` take the place of those with their names, and the
+    value `None` only removes them.
+    """
 
     __slots__ = ()
 
@@ -54,9 +59,10 @@ class Output(_output.BaseOutput):
         headers: runtime.Headers | None = None,
         timestamp: int | None = None,
         partition: int | None = None,
+        replace_headers: runtime.Headers | None = None,
     ) -> None:
-        """Writes a record to `verdicts`, with the timestamp and the headers of the input record."""
-        self._send(topics.VERDICTS, key, value, headers, timestamp, partition)
+        """Writes a record to `verdicts`, with the timestamp and the inherited headers of the input record."""
+        self._send(topics.VERDICTS, key, value, headers, timestamp, partition, replace_headers=replace_headers)
 
 
 class Handler(_abc.ABC):

@@ -15,12 +15,15 @@ import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.AdminClientConfig;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
+import org.apache.kafka.clients.consumer.RangeAssignor;
+import org.apache.kafka.clients.consumer.RoundRobinAssignor;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.jspecify.annotations.Nullable;
 
 final class ClientProperties {
     static final String IN_FLIGHT = "max.in.flight.requests.per.connection";
     static final String FETCH_WAIT = "fetch.max.wait.ms";
+    static final String DEFAULT_ASSIGNOR = "cooperative-sticky";
 
     private static final String REQUEST_SIZE = "max.request.size";
     private static final String PREFIX = "TOPOLOGY_KAFKA_";
@@ -49,7 +52,7 @@ final class ClientProperties {
             new Fixed("transactional.id", "", "Java services do not use transactions"),
             new Fixed("isolation.level", "read_committed", "records of aborted transactions would be processed"),
             new Fixed("allow.auto.create.topics", "false", "topics are created by `topology apply`"),
-            new Fixed(ASSIGNOR, "", "all members of a group must use the same strategy"),
+            new Fixed(ASSIGNOR, "", "the manifest sets the strategy (`assignor`)"),
             new Fixed("(key|value).(de)?serializer", "", "the manifest sets the formats of a topic"));
 
     private final Map<String, Object> common = new HashMap<>();
@@ -118,14 +121,36 @@ final class ClientProperties {
         return with(own, AdminClientConfig.configNames());
     }
 
-    /** The properties of a producer whose topics have these {@code max.message.bytes}, and this many partitions in all. */
+    /**
+     * A new map with the partitioner and the codec for these topics. A producer has only one codec, so it uses none if
+     * they differ.
+     */
+    static Map<String, Object> writing(Collection<Topic<?, ?>> topics, Connection.Namespace namespace) {
+        List<String> codecs = topics.stream()
+                .map(topic -> topic.writing.compression())
+                .distinct()
+                .toList();
+        String codec = codecs.isEmpty() ? Topic.Writing.DEFAULT.compression() : codecs.get(0);
+        Map<String, Object> properties = new HashMap<>();
+        properties.put("compression.type", codecs.size() > 1 ? "none" : codec);
+        List<String> crc32 = topics.stream()
+                .filter(topic -> topic.writing.isCrc32())
+                .map(topic -> namespace.topic(topic.name()))
+                .toList();
+        if (!crc32.isEmpty()) {
+            properties.put("partitioner.class", Crc32Partitioner.class);
+            properties.put(Crc32Partitioner.TOPICS, crc32);
+        }
+        return properties;
+    }
+
+    /** The properties of a producer for topics with these {@code max.message.bytes} and this many partitions. */
     Map<String, Object> producer(Collection<Integer> limits, long partitions, Map<String, Object> own) {
         int largest = largest(limits);
         Map<String, Object> properties = new HashMap<>();
         properties.put("enable.idempotence", "true");
         properties.put("acks", "all");
         properties.put("linger.ms", "5");
-        properties.put("compression.type", "lz4");
         properties.put("batch.size", Integer.toString(batchBytes(limits, partitions, MAX_BATCH_BYTES)));
         properties.put(REQUEST_SIZE, Integer.toString(largest));
         properties.put("buffer.memory", Long.toString(Math.max(BUFFER_BYTES, 2L * largest)));
@@ -166,7 +191,7 @@ final class ClientProperties {
         return limits.stream().reduce((int) Math.min(Math.max(share, MIN_BATCH_BYTES), max), Math::min);
     }
 
-    Map<String, Object> consumer(String group, String instance, Map<String, Object> own) {
+    Map<String, Object> consumer(String group, String instance, String assignor, Map<String, Object> own) {
         Map<String, Object> properties = new HashMap<>();
         properties.put("group.id", group);
         properties.put("isolation.level", "read_committed");
@@ -174,7 +199,7 @@ final class ClientProperties {
         properties.put("auto.offset.reset", "earliest");
         properties.put("allow.auto.create.topics", "false");
         if (!usesConsumerProtocol()) {
-            properties.put(ASSIGNOR, CooperativeStickyAssignor.class.getName());
+            properties.put(ASSIGNOR, assignorClass(assignor).getName());
             properties.put("session.timeout.ms", "10000");
         }
         if (rejoinWithin != null) {
@@ -184,6 +209,15 @@ final class ClientProperties {
         }
         properties.putAll(own);
         return with(properties, ConsumerConfig.configNames());
+    }
+
+    private static Class<?> assignorClass(String assignor) {
+        return switch (assignor) {
+            case DEFAULT_ASSIGNOR -> CooperativeStickyAssignor.class;
+            case "range" -> RangeAssignor.class;
+            case "roundrobin" -> RoundRobinAssignor.class;
+            default -> throw new IllegalArgumentException("there is no assignor `" + assignor + "`");
+        };
     }
 
     private Map<String, Object> with(Map<String, Object> own, Set<String> names) {

@@ -127,10 +127,14 @@ public final class Connection {
         return new TopicBinding<>(topic, namespace, registry);
     }
 
-    /** A new map with the properties of an idempotent producer, whose records may be as large as these topics allow. */
+    /**
+     * A new map with the properties of an idempotent producer, which has the size limits, the partitioners and the
+     * compression of these topics.
+     */
     public Map<String, Object> producerProperties(Topic<?, ?>... topics) {
-        return clients.producer(
-                Stream.of(topics).map(topic -> topic.maxMessageBytes).toList(), 1, Map.of());
+        List<Integer> limits =
+                Stream.of(topics).map(topic -> topic.maxMessageBytes).toList();
+        return clients.producer(limits, 1, ClientProperties.writing(List.of(topics), namespace));
     }
 
     /**
@@ -140,7 +144,7 @@ public final class Connection {
      * @param group the name of the group without the prefix of the environment
      */
     public Map<String, Object> consumerProperties(String group) {
-        return clients.consumer(namespace.prefix() + group, instance, Map.of());
+        return clients.consumer(namespace.prefix() + group, instance, ClientProperties.DEFAULT_ASSIGNOR, Map.of());
     }
 
     /** A new map with the properties of an admin client. */

@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.Producer;
@@ -49,6 +50,10 @@ public final class ConsumerService {
 
     @Nullable
     Duration deadline;
+
+    String assignor = ClientProperties.DEFAULT_ASSIGNOR;
+    /** Whether output inherits the header with a name. */
+    Predicate<String> inherits = name -> true;
 
     boolean startsAtLatest;
     int batch = 1;
@@ -113,6 +118,20 @@ public final class ConsumerService {
         return this;
     }
 
+    /** Sets the partition assignment strategy: {@code cooperative-sticky}, {@code range} or {@code roundrobin}. */
+    public ConsumerService assignor(String strategy) {
+        assignor = strategy;
+        return this;
+    }
+
+    /** Limits the headers that output inherits from its input to the W3C trace context and these. */
+    public ConsumerService inheritHeaders(String... names) {
+        Set<String> inherited = new HashSet<>(List.of("traceparent", "tracestate", "baggage"));
+        inherited.addAll(List.of(names));
+        inherits = inherited::contains;
+        return this;
+    }
+
     /** Makes a new group start at the end of its topics. */
     public ConsumerService startAtLatest() {
         startsAtLatest = true;
@@ -146,24 +165,22 @@ public final class ConsumerService {
         topics.addAll(pipeline.outputs.names());
         try (ClusterWatch watch = new ClusterWatch(connection, context, topics)) {
             watch.start();
+            Map<String, Object> ofOutput = pipeline.outputs.producerProperties();
+            ofOutput.put("client.id", context.clientId());
             // The output waits out an outage of any length.
+            ofOutput.put("delivery.timeout.ms", Integer.MAX_VALUE);
+            ofOutput.put("max.block.ms", Integer.MAX_VALUE);
             Map<String, Object> writing = connection.clients.serviceProducer(
                     pipeline.outputs.limits(),
                     watch.view.partitionsOf(pipeline.outputs.names()).count(),
-                    Map.of(
-                            "client.id",
-                            context.clientId(),
-                            "delivery.timeout.ms",
-                            Integer.MAX_VALUE,
-                            "max.block.ms",
-                            Integer.MAX_VALUE));
+                    ofOutput);
             Map<String, Object> own = Backpressure.properties(watch.view.partitionsOf(pipeline.inputs.keySet()));
             own.put("client.id", context.clientId());
             // The member sets every position itself, so that it notices records that were deleted before they were
             // read.
             own.put("auto.offset.reset", "none");
-            Map<String, Object> reading =
-                    connection.clients.consumer(connection.namespace.prefix() + group, connection.instance, own);
+            Map<String, Object> reading = connection.clients.consumer(
+                    connection.namespace.prefix() + group, connection.instance, assignor, own);
             Producer<byte[], byte[]> producer = pipeline.outputs.names().isEmpty()
                     ? null
                     : ClusterWatch.connect(

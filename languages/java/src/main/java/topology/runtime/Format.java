@@ -5,6 +5,7 @@ package topology.runtime;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +41,12 @@ public final class Format<T> {
             String subject, SchemaType<B> type, Function<B, T> wrap, Function<T, @Nullable B> unwrap) {}
 
     /** The keys or the values of a topic on a cluster. The prefix is that of its subjects. Version 0 pins none. */
-    record Side(boolean isKey, String prefix, Registry registry, int version) {}
+    record Side(
+            boolean isKey,
+            String prefix,
+            Registry registry,
+            int version,
+            List<List<Map.Entry<String, String>>> headers) {}
 
     private final Function<Side, Codec<T>> codec;
     /** Empty for a format without a schema. */
@@ -77,14 +83,38 @@ public final class Format<T> {
         return new Format<>(side -> (side.isKey() ? keys : values).bind(side));
     }
 
+    /** A Protobuf message without a schema id and message indexes, which needs no registry. */
+    public static <T> Format<T> plainProtobuf(SchemaType<T> type) {
+        byte[] noPrefix = {};
+        return plain(value -> type.write(noPrefix, value), bytes -> type.read(bytes, 0));
+    }
+
     /** A format that is created when its topic is bound, so that a failure affects no other topic. */
     public static <T> Format<T> lazy(Supplier<Format<T>> format) {
         return new Format<>(side -> format.get().bind(side), () -> format.get().alternatives.get(), false);
     }
 
-    /** This format, or null: the tombstone of a compacted topic. */
+    /** This format, or null: a null key, or the tombstone of a compacted topic. */
     public Format<T> orNull() {
         return new Format<>(codec, alternatives, true);
+    }
+
+    /** These JSON Schemas without a schema id. The first constant header of the topic names the schema of a value. */
+    public Format<T> byTypeHeader() {
+        return new Format<>(side -> new TypeHeaderCodec<>(alternatives(), side.headers()), alternatives, isNullable);
+    }
+
+    List<Alternative<T, ?>> alternatives() {
+        return alternatives.get();
+    }
+
+    /** The position of a value's schema, which is 0 unless there are several. */
+    static <T> int indexOf(List<Alternative<T, ?>> alternatives, T value) {
+        int index = alternatives.size() - 1;
+        while (index > 0 && alternatives.get(index).unwrap().apply(value) == null) {
+            index--;
+        }
+        return Math.max(index, 0);
     }
 
     /** {@code what} names the keys or the values of a topic, for errors. */

@@ -168,9 +168,9 @@ final class GroupMember implements ConsumerRebalanceListener {
             Thread.interrupted();
             return false;
         } catch (InconsistentGroupProtocolException e) {
-            joining.report("cannot join group `" + group + "`: its members do not offer the assignment strategy "
-                    + "`cooperative-sticky`; stop all of those members, and this service joins and continues at their "
-                    + "committed offsets");
+            joining.report("cannot join group `" + group + "`: its members do not offer the assignment strategy `"
+                    + pipeline.service.assignor + "`; set the `assignor` of a consumer to theirs, or stop all of those "
+                    + "members, and this service continues at their committed offsets");
             context.sleep(JOIN_BACKOFF);
             return false;
         } catch (RetriableException | AuthenticationException | AuthorizationException e) {

@@ -2,8 +2,11 @@
 
 package topology.runtime;
 
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.errors.RecordTooLargeException;
@@ -44,6 +47,10 @@ public final class Outgoing {
     Integer partition;
 
     private @Nullable Message<?, ?> followed;
+    /** Whether the record inherits the header with a name. */
+    Predicate<String> inherits = name -> true;
+    /** The names of the headers that it does not inherit, whatever the service says. */
+    private Set<String> removed = Set.of();
 
     /** A topic that a service writes, by its name on the cluster. */
     record Destination(String name, int maxMessageBytes, Outstanding outstanding) {}
@@ -68,9 +75,34 @@ public final class Outgoing {
         return header(name, Utf8.encode(value));
     }
 
-    /** Adds a header. */
+    /** Adds a header. Names may repeat; see {@link #setHeader(String, byte[])}. */
     public Outgoing header(String name, byte @Nullable [] value) {
         headers().add(name, value == null ? null : value.clone());
+        return this;
+    }
+
+    /** Sets a header in UTF-8, in place of all inherited and added ones with this name. */
+    public Outgoing setHeader(String name, String value) {
+        return removeHeader(name).header(name, value);
+    }
+
+    /** Sets a header, in place of all inherited and added ones with this name. */
+    public Outgoing setHeader(String name, byte @Nullable [] value) {
+        return removeHeader(name).header(name, value);
+    }
+
+    /** Removes all inherited and added headers with this name. */
+    public Outgoing removeHeader(String name) {
+        headers().remove(name);
+        removed = new HashSet<>(removed);
+        removed.add(name);
+        return this;
+    }
+
+    Outgoing withConstants(List<Map.Entry<String, String>> constants) {
+        for (Map.Entry<String, String> header : constants) {
+            setHeader(header.getKey(), header.getValue());
+        }
         return this;
     }
 
@@ -115,7 +147,8 @@ public final class Outgoing {
             followed = message;
             timestamp = message.timestamp();
             for (Header header : message.original.headers().toArray()) {
-                if (!UNINHERITED.contains(header.key())) {
+                String name = header.key();
+                if (!UNINHERITED.contains(name) && !removed.contains(name) && inherits.test(name)) {
                     header(header);
                 }
             }

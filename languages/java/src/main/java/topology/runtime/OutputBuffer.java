@@ -8,19 +8,20 @@ import org.jspecify.annotations.Nullable;
 
 /** The output of one call of a handler. Generated code wraps it in a class with a method for each topic. */
 public final class OutputBuffer {
-    private final Outputs outputs;
+    private final Pipeline pipeline;
     private final @Nullable Message<?, ?> input;
     private @Nullable List<Outgoing> records;
     private boolean isClosed;
 
-    OutputBuffer(Outputs outputs, @Nullable Message<?, ?> input) {
-        this.outputs = outputs;
+    OutputBuffer(Pipeline pipeline, @Nullable Message<?, ?> input) {
+        this.pipeline = pipeline;
         this.input = input;
     }
 
     /** Encodes a record, which is written if the handler returns normally. */
     public <K, V> Outgoing send(Topic<K, V> topic, @Nullable K key, @Nullable V value) {
-        Outgoing record = outputs.encode(topic, key, value);
+        Outgoing record = pipeline.outputs.encode(topic, key, value);
+        record.inherits = pipeline.service.inherits;
         // A handler may send from several threads, such as those of a parallel stream.
         synchronized (this) {
             if (isClosed) {

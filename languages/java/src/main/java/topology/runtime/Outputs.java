@@ -16,19 +16,27 @@ final class Outputs {
     private final Map<Topic<?, ?>, Typed<?, ?>> typed = new IdentityHashMap<>();
     private final Map<String, Outgoing.Destination> destinations = new LinkedHashMap<>();
     private final Metrics metrics;
+    private final Connection.Namespace namespace;
 
     Outputs(List<Topic<?, ?>> topics, Connection.Namespace namespace, Registry registry, Metrics metrics) {
         this.metrics = metrics;
+        this.namespace = namespace;
         for (Topic<?, ?> topic : topics) {
             TopicBinding<?, ?> binding = new TopicBinding<>(topic, namespace, registry);
-            typed.put(topic, new Typed<>(binding, add(binding.name(), topic.maxMessageBytes)));
+            Outgoing.Destination destination = add(binding.name(), topic.maxMessageBytes, topic.writing.isCrc32());
+            typed.put(topic, new Typed<>(binding, destination));
         }
     }
 
     Outgoing.Destination add(String name, int maxMessageBytes) {
+        return add(name, maxMessageBytes, false);
+    }
+
+    private Outgoing.Destination add(String name, int maxMessageBytes, boolean isCrc32) {
         // A handler may also write the topic of its dead letters.
         Outgoing.Destination known = destinations.get(name);
-        Outstanding outstanding = known != null ? known.outstanding() : new Outstanding(name, metrics.produced(name));
+        Outstanding outstanding =
+                known != null ? known.outstanding() : new Outstanding(name, isCrc32, metrics.produced(name));
         Outgoing.Destination destination = new Outgoing.Destination(name, maxMessageBytes, outstanding);
         destinations.put(name, destination);
         return destination;
@@ -48,14 +56,18 @@ final class Outputs {
                 .toList();
     }
 
+    /** A new map with the partitioner and the codec of the declared topics. */
+    Map<String, Object> producerProperties() {
+        return ClientProperties.writing(typed.keySet(), namespace);
+    }
+
     void lookUp(Waiter waiter) {
         typed.values().forEach(output -> output.binding().lookUp(waiter, true));
     }
 
     <K, V> Outgoing encode(Topic<K, V> topic, @Nullable K key, @Nullable V value) {
         Typed<K, V> output = find(topic);
-        TopicBinding<K, V> binding = output.binding();
-        return new Outgoing(output.destination(), binding.encodeKey(key), binding.encodeValue(value));
+        return output.binding().encode(output.destination(), key, value);
     }
 
     /** Encodes a record that is sent after {@code lookUp}. */

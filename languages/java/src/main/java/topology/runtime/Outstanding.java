@@ -89,6 +89,7 @@ final class Outstanding {
     }
 
     private final String topic;
+    private final boolean isCrc32;
     private final Metrics.Produced metrics;
     private final Partition unknown = new Partition(UNKNOWN_PARTITION);
     /** It never shrinks, because records may still wait for a partition that a recreated topic lacks. */
@@ -96,8 +97,9 @@ final class Outstanding {
 
     private volatile int partitionCount;
 
-    Outstanding(String topic, Metrics.Produced metrics) {
+    Outstanding(String topic, boolean isCrc32, Metrics.Produced metrics) {
         this.topic = topic;
+        this.isCrc32 = isCrc32;
         this.metrics = metrics;
     }
 
@@ -110,7 +112,10 @@ final class Outstanding {
         if (count == 1) {
             return partitions[0].later;
         }
-        return key == null || count == 0 ? unknown.later : partitions[hash(key) % count].later;
+        if (key == null || count == 0) {
+            return unknown.later;
+        }
+        return partitions[isCrc32 ? Crc32Partitioner.partitionOf(key, count) : hash(key) % count].later;
     }
 
     /** The positive MurmurHash2 with Kafka's seed. The client has it only in an internal class. */

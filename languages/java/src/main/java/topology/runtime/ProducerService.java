@@ -136,10 +136,11 @@ public final class ProducerService {
         outputs.lookUp(context.waiter());
         try (ClusterWatch watch = new ClusterWatch(connection, context, outputs.names())) {
             watch.start();
+            Map<String, Object> own = outputs.producerProperties();
+            own.put("client.id", context.clientId());
+            own.put("max.block.ms", Sender.MAX_BLOCK.toMillis());
             Map<String, Object> properties = connection.clients.serviceProducer(
-                    outputs.limits(),
-                    watch.view.partitionsOf(outputs.names()).count(),
-                    Map.of("client.id", context.clientId(), "max.block.ms", Sender.MAX_BLOCK.toMillis()));
+                    outputs.limits(), watch.view.partitionsOf(outputs.names()).count(), own);
             Supplier<Producer<byte[], byte[]>> create =
                     () -> new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
             int maxRecordBytes = connection.clients.maxRecordBytes(outputs.limits());

@@ -48,7 +48,7 @@ final class RecordProcessor implements AutoCloseable {
         this.host = host;
         onError = pipeline.service.onError;
         clock = new HandlerClock(input.metrics());
-        noOutput = pipeline.service.outputs.isEmpty() ? new OutputBuffer(pipeline.outputs, null) : null;
+        noOutput = pipeline.service.outputs.isEmpty() ? new OutputBuffer(pipeline, null) : null;
         pipeline.active.add(this);
     }
 
@@ -120,7 +120,7 @@ final class RecordProcessor implements AutoCloseable {
     private <K, V> @Nullable Failure call(
             Pipeline.Route<K, V> route, Message<K, V> message, @Nullable List<Message<K, V>> batch) {
         OutputBuffer output =
-                noOutput != null ? noOutput : new OutputBuffer(pipeline.outputs, batch == null ? message : null);
+                noOutput != null ? noOutput : new OutputBuffer(pipeline, batch == null ? message : null);
         Failure failure = null;
         acquirePermit();
         Deadline deadline = pipeline.service.deadline == null ? null : new Deadline(pipeline.service.deadline);

@@ -2,6 +2,10 @@
 
 package topology.runtime;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
 /**
  * A topic of the manifest. {@link Connection#bind} connects it to a cluster.
  *
@@ -19,6 +23,17 @@ public final class Topic<K, V> {
     /** 0 if the topic has no {@code key_version}. */
     final int keyVersion;
 
+    final Writing writing;
+
+    /**
+     * The settings that a producer must agree on with the other clients of the topic.
+     *
+     * @param headers the constant headers of each schema of the values, in order
+     */
+    record Writing(boolean isCrc32, String compression, List<List<Map.Entry<String, String>>> headers) {
+        static final Writing DEFAULT = new Writing(false, "lz4", List.of());
+    }
+
     /** Declares a topic. Generated code calls this. */
     public Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes) {
         this(name, key, value, maxMessageBytes, 0);
@@ -26,11 +41,41 @@ public final class Topic<K, V> {
 
     /** Declares a topic whose keys are written with the id of a registered version of their subject. */
     public Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes, int keyVersion) {
+        this(name, key, value, maxMessageBytes, keyVersion, Writing.DEFAULT);
+    }
+
+    private Topic(String name, Format<K> key, Format<V> value, int maxMessageBytes, int keyVersion, Writing writing) {
+        this.writing = writing;
         this.keyVersion = keyVersion;
         this.name = name;
         this.key = key;
         this.value = value;
         this.maxMessageBytes = maxMessageBytes;
+    }
+
+    /** This topic with the partitioner of librdkafka. Generated code calls this. */
+    public Topic<K, V> withCrc32Partitioner() {
+        return with(new Writing(true, writing.compression(), writing.headers()));
+    }
+
+    /** This topic with another {@code compression.type} than LZ4. Generated code calls this. */
+    public Topic<K, V> withCompression(String codec) {
+        return with(new Writing(writing.isCrc32(), codec, writing.headers()));
+    }
+
+    /** This topic with the constant headers of its next value schema. Generated code calls this. */
+    public Topic<K, V> withHeaders(String... namesAndValues) {
+        List<Map.Entry<String, String>> headers = new ArrayList<>();
+        for (int at = 0; at < namesAndValues.length; at += 2) {
+            headers.add(Map.entry(namesAndValues[at], namesAndValues[at + 1]));
+        }
+        List<List<Map.Entry<String, String>>> all = new ArrayList<>(writing.headers());
+        all.add(headers);
+        return with(new Writing(writing.isCrc32(), writing.compression(), all));
+    }
+
+    private Topic<K, V> with(Writing other) {
+        return new Topic<>(name, key, value, maxMessageBytes, keyVersion, other);
     }
 
     /** The name in the manifest. On the cluster, the prefix of the environment precedes it. */
@@ -46,7 +91,7 @@ public final class Topic<K, V> {
      */
     public <C> Topic<C, V> withKeyClass(Class<C> type) {
         Format<C> bound = key.withClass(type, "the keys of topic `" + name + "`");
-        return new Topic<>(name, bound, value, maxMessageBytes, keyVersion);
+        return new Topic<>(name, bound, value, maxMessageBytes, keyVersion, writing);
     }
 
     /**
@@ -56,7 +101,7 @@ public final class Topic<K, V> {
      */
     public <C> Topic<K, C> withValueClass(Class<C> type) {
         Format<C> bound = value.withClass(type, "the values of topic `" + name + "`");
-        return new Topic<>(name, key, bound, maxMessageBytes, keyVersion);
+        return new Topic<>(name, key, bound, maxMessageBytes, keyVersion, writing);
     }
 
     /** The version of the copy of the runtime that this class belongs to; javac inlines the constant. */

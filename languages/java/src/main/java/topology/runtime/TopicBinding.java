@@ -2,6 +2,8 @@
 
 package topology.runtime;
 
+import java.util.List;
+import java.util.Map;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.header.Headers;
@@ -12,6 +14,7 @@ import org.apache.kafka.common.serialization.Serializer;
 import org.jspecify.annotations.Nullable;
 import topology.runtime.codec.DecodeException;
 import topology.runtime.codec.EncodeException;
+import topology.runtime.codec.Utf8;
 
 /**
  * The name and the codecs of a topic, for Kafka's clients, Kafka Streams or Spring. It is thread-safe.
@@ -24,13 +27,17 @@ public final class TopicBinding<K, V> {
     private final String name;
     private final Codec<K> keys;
     private final Codec<V> values;
+    /** The schemas of the values, if their constant headers may differ. */
+    private final List<Format.Alternative<V, ?>> alternatives;
 
     TopicBinding(Topic<K, V> topic, Connection.Namespace namespace, Registry registry) {
         this.topic = topic;
         name = namespace.topic(topic.name());
         int keyVersion = namespace.keyVersions().getOrDefault(topic.name(), topic.keyVersion);
-        keys = topic.key.bind(new Format.Side(true, namespace.prefixOf(topic.name()), registry, keyVersion));
-        values = topic.value.bind(new Format.Side(false, namespace.prefixOf(topic.name()), registry, 0));
+        String prefix = namespace.prefixOf(topic.name());
+        keys = topic.key.bind(new Format.Side(true, prefix, registry, keyVersion, List.of()));
+        values = topic.value.bind(new Format.Side(false, prefix, registry, 0, topic.writing.headers()));
+        alternatives = topic.writing.headers().size() > 1 ? topic.value.alternatives() : List.of();
     }
 
     /** The name on the cluster, with the prefix of the environment. */
@@ -57,9 +64,27 @@ public final class TopicBinding<K, V> {
         return (unused, key) -> encodeKey(key);
     }
 
-    /** The serializer of values. It accepts null only if the topic has tombstones or no values. */
+    /**
+     * The serializer of values, which also sets the topic's constant headers. It accepts null only if the topic has
+     * tombstones or no values.
+     */
     public Serializer<V> valueSerializer() {
-        return (unused, value) -> encodeValue(value);
+        return new Serializer<>() {
+            @Override
+            public byte @Nullable [] serialize(String unused, @Nullable V value) {
+                return encodeValue(value);
+            }
+
+            @Override
+            public byte @Nullable [] serialize(String unused, @Nullable Headers headers, @Nullable V value) {
+                if (headers != null) {
+                    for (Map.Entry<String, String> header : constantHeaders(value)) {
+                        headers.remove(header.getKey()).add(header.getKey(), Utf8.encode(header.getValue()));
+                    }
+                }
+                return encodeValue(value);
+            }
+        };
     }
 
     /** The deserializer of keys. */
@@ -118,12 +143,22 @@ public final class TopicBinding<K, V> {
         return value == null ? null : values.encode(value);
     }
 
+    List<Map.Entry<String, String>> constantHeaders(@Nullable V value) {
+        List<List<Map.Entry<String, String>>> headers = topic.writing.headers();
+        return value == null || headers.isEmpty() ? List.of() : headers.get(Format.indexOf(alternatives, value));
+    }
+
+    Outgoing encode(Outgoing.Destination destination, @Nullable K key, @Nullable V value) {
+        return new Outgoing(destination, encodeKey(key), encodeValue(value)).withConstants(constantHeaders(value));
+    }
+
     /** Encodes a record before the ids of its schemas are known. */
     Outgoing encodeUnframed(Outgoing.Destination destination, @Nullable K key, @Nullable V value) {
-        return Outgoing.unframed(
+        Outgoing record = Outgoing.unframed(
                 destination,
                 key == null ? Codec.Unframed.of(encodeKey(null)) : keys.encodeUnframed(key),
                 value == null ? Codec.Unframed.of(encodeValue(null)) : values.encodeUnframed(value));
+        return record.withConstants(constantHeaders(value));
     }
 
     /** Decodes a record. {@code source} is the record that was read, which differs in a retry topic. */

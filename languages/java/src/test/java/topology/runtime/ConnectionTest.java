@@ -106,6 +106,19 @@ class ConnectionTest {
     }
 
     @Test
+    void aProducerObeysItsTopics() {
+        Connection connection = Connection.of(Map.of("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"));
+        Topic<String, String> plain = new Topic<>("plain", Format.STRING, Format.STRING, 1000);
+        Topic<String, String> crc32 = plain.withCrc32Partitioner().withCompression("gzip");
+        assertEquals("lz4", connection.producerProperties(plain).get("compression.type"));
+        assertEquals("gzip", connection.producerProperties(crc32).get("compression.type"));
+        assertEquals("none", connection.producerProperties(plain, crc32).get("compression.type"));
+        assertNull(connection.producerProperties(plain).get("partitioner.class"));
+        assertEquals(
+                Crc32Partitioner.class, connection.producerProperties(crc32).get("partitioner.class"));
+    }
+
+    @Test
     void readsSettingsFromVariablesFilesAndDefaults(@TempDir Path folder) throws IOException {
         String file = Files.writeString(folder.resolve("key"), "hush\r\n").toString();
         Map<String, String> variables = Map.of("TOPOLOGY_SETTING_RATE", "1d", "TOPOLOGY_SETTING_KEY_FILE", file);

@@ -15,18 +15,18 @@ public final class Topics {
     }
 
     /** Each payment, keyed by card. */
-    public static final Topic<String, Payment> PAYMENTS = new Topic<>(
+    public static final Topic<String, Payment> PAYMENTS = new Topic<String, Payment>(
             "payments",
             Format.STRING,
             Format.of("payments-value", Schemas.payment()),
-            Topic.DEFAULT_MAX_MESSAGE_BYTES);
+            Topic.DEFAULT_MAX_MESSAGE_BYTES).withCompression("none");
 
     /** The decision on each payment, keyed by card. */
-    public static final Topic<String, Verdict> VERDICTS = new Topic<>(
+    public static final Topic<String, Verdict> VERDICTS = new Topic<String, Verdict>(
             "verdicts",
             Format.STRING,
             Format.of("verdicts-value", Schemas.verdict()),
-            Topic.DEFAULT_MAX_MESSAGE_BYTES);
+            Topic.DEFAULT_MAX_MESSAGE_BYTES).withCompression("none");
 
     private Topics() {}
 }
