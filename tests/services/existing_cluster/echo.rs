@@ -61,8 +61,10 @@ fn generate(imported: &Imported, language: &str) {
     let path = imported.folder.join("topology.yaml");
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
     let topics = imported.topics.join(", ");
-    let consumer =
-        format!("language: {language}, topics: [{topics}], produces: [{topics}], on_error: {{ then: stop }}");
+    let consumer = format!(
+        "language: {language}, topics: [{topics}], produces: [{topics}], inherit_headers: [number], \
+         on_error: {{ then: stop }}"
+    );
     let manifest = format!("{manifest}\nruntime: {{ path: ../../.. }}\nconsumers: {{ echo: {{ {consumer} }} }}\n");
     fs::write(path, manifest).expect("the project is writable");
     imported.run(&["generate"]);
