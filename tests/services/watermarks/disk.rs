@@ -65,8 +65,18 @@ fn kill_loop(project: &Project, cluster: &dyn Servers) {
     }
 
     expect_results(cluster, &input, || fleet.output_tails());
-    (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
+    // An instance stops if a store is corrupted once more while it is being rebuilt.
+    poll::until("every instance is ready", 120, || {
+        fleet.supervise();
+        (0..fleet.count()).try_for_each(|instance| {
+            let response = fleet.instance(instance).get("/ready")?;
+            let status: serde_json::Value = serde_json::from_str(&response).map_err(|error| error.to_string())?;
+            if status["ready"] == true { Ok(()) } else { Err(response) }
+        })
+    });
     let log = fleet.stop();
+    let mut errors = log.lines().filter(|line| line.starts_with("error: "));
+    assert!(errors.all(|error| error.contains("a file is damaged or missing")), "{log}");
     assert!(log.contains("restored state from a checkpoint on disk and "), "{log}");
     let repairs = ["discarding a corrupt state store", "rebuilding a state store", "the local state is unusable"];
     assert!(repairs.iter().any(|repair| log.contains(repair)), "{log}");
