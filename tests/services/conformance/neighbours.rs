@@ -21,8 +21,8 @@ use super::system::{System, TIMEOUT, numbered};
 use crate::admin::{self, Servers as _};
 
 const TRACE: &str = "00-11111111111111111111111111111111-2222222222222222-01";
-const JOB_HEADERS: [(&str, &str); 4] =
-    [("reply_to", "replies"), ("traceparent", TRACE), ("ce_id", "e-1"), ("tenant", "acme")];
+const JOB_HEADERS: [(&str, &str); 5] =
+    [("reply_to", "replies"), ("traceparent", TRACE), ("ce_id", "e-1"), ("tenant", "acme"), ("baggage", "a=b")];
 /// The value of the records that show where stock clients put each key.
 const REFERENCE: &str = "reference";
 const GZIP: u8 = 1;
@@ -65,9 +65,10 @@ pub(super) fn neighbours_notice_nothing_in_a_rolling_deployment(subject: Subject
     services.producer().wait_for("member key-", keys.len());
     services.stop();
 
-    for (topic, expected) in
-        [("ledger", &[("traceparent", TRACE), ("tenant", "acme")][..]), ("audits", &[("tenant", "auditor")])]
-    {
+    for (topic, expected) in [
+        ("ledger", &[("traceparent", TRACE), ("tenant", "acme"), ("baggage", "a=b")][..]),
+        ("audits", &[("traceparent", TRACE), ("tenant", "auditor")]),
+    ] {
         assert_eq!(first_codec(&system, topic), GZIP, "the codec of `{topic}`");
         for record in admin::committed_messages(&system, topic) {
             assert_eq!(headers(&record), expected, "the headers in `{topic}`");
