@@ -65,9 +65,16 @@ impl Encoder {
         Ok(Self { serializer })
     }
 
-    /// The same serializer for plain JSON or Protobuf, without the schema id. Other formats are not affected.
+    /// The same serializer for plain JSON, without the magic byte and the schema id. Other formats are not affected.
     #[must_use]
-    pub fn without_framing(mut self) -> Self {
+    pub fn without_framing(self) -> Self {
+        if self.is_json() { self.without_schema_id() } else { self }
+    }
+
+    /// The same serializer for plain JSON or plain Protobuf.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_schema_id(mut self) -> Self {
         if let Serializer::Json { id, .. } | Serializer::Protobuf { id, .. } = &mut self.serializer {
             *id = None;
         }

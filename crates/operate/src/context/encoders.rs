@@ -149,7 +149,7 @@ impl Encoders {
             let document = Document::clone(&topology[schema].document);
             let encoder =
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
-            let encoder = if topic.is_unframed(side) { encoder.without_framing() } else { encoder };
+            let encoder = if topic.is_unframed(side) { encoder.without_schema_id() } else { encoder };
             Ok(Choice {
                 subject,
                 name: simple_name(topology, schema),
