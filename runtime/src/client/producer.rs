@@ -449,8 +449,8 @@ impl Producer {
     /// The partition that a record with this key is written to, in a cluster topic with `count` partitions.
     pub(crate) fn partition_of(&self, topic: &str, key: &[u8], count: i32) -> i32 {
         match self.shared.topics.iter().find(|schemas| schemas.topic == topic) {
-            Some(schemas) if schemas.partitioning.is_pinned() => schemas.partitioning.partition_among(key, count),
-            schemas => schemas.map_or(Partitioner::Murmur2, |it| it.partitioner).partition_of(key, count),
+            Some(schemas) => schemas.partitioning.partition_among(key, count),
+            None => Partitioner::Murmur2.partition_of(key, count),
         }
     }
 
