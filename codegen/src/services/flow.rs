@@ -15,7 +15,7 @@
 //! * `groups`: deletes a group with its last row.
 //! * `drops`: reports what a stage drops.
 //! * `collections`: accumulators that spill large collections.
-//! * `keys`: keys that expressions compute.
+//! * `keys`: keys that expressions compute; `types`: the types that stages pass to each other.
 //! * `retractions`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: user code with per-key state and timers.
 //! * `enrich`: calls to external systems.
@@ -53,6 +53,7 @@ pub(super) mod state;
 mod stream_join;
 mod partial_aggregate;
 mod subtotals;
+mod types;
 mod aggregation;
 mod watermarks;
 mod wiring;
@@ -345,14 +346,6 @@ impl Flow<'_> {
         quote!(output.timed(#time, |output| { #forward }))
     }
 
-    /// Rebinds a nullable `event` as an `Option` of a reference.
-    fn borrow_nullable_event(&self, stage: usize) -> Option<TokenStream> {
-        self.properties[stage].tombstones.then(|| match self.processor.flow[stage].value {
-            Payload::String | Payload::Bytes => quote!(let event = event.as_deref();),
-            _ => quote!(let event = event.as_ref();),
-        })
-    }
-
     /// The function that consumes a stage's repartition topic.
     fn repartition_source(&self, stage: usize) -> Option<TokenStream> {
         let readers = &self.properties[stage].repartitioned;
@@ -424,19 +417,6 @@ impl Flow<'_> {
             ("event", self.event_type(from))
         };
         self.signature(&quote!(fn #name), doc, &key, (event_name, &event), index, &self.with_count(index, body))
-    }
-
-    /// The type of the keys that a stage emits.
-    fn key_type(&self, stage: StageId) -> TokenStream {
-        let key = self.processor.stage(stage).key;
-        let owned = self.names.owned(key);
-        if self.optional_keys[stage.0] { quote!(&Option<#owned>) } else { self.names.borrowed(key) }
-    }
-
-    /// The type of the events that a stage emits.
-    fn event_type(&self, stage: StageId) -> TokenStream {
-        let borrowed = self.names.borrowed(self.processor.stage(stage).value);
-        if self.properties[stage.0].tombstones { quote!(Option<#borrowed>) } else { borrowed }
     }
 
     /// Code that forwards a record downstream, directly or through the repartition topic.
