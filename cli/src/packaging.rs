@@ -4,12 +4,14 @@
 //! projects share one runtime. This module does not change `generated/`, and uploads nothing.
 //!
 //! * `rust`, `python`, `java`: the files of one language, and the commands that publish them.
+//! * `schemas`: the schema files and the settings of the topics, for all other languages.
 //! * `zip`: the format of wheels and JARs.
 //! * `output`: the directory `dist`.
 
 mod rust;
 mod python;
 mod java;
+mod schemas;
 mod zip;
 mod output;
 
@@ -37,7 +39,7 @@ pub(crate) struct Bundle {
     files: FileTree,
 }
 
-/// A crate, a Python distribution or a Maven artifact.
+/// A crate, a Python distribution, a Maven artifact or an archive of schemas.
 pub(crate) struct Package {
     pub(crate) name: String,
     pub(crate) version: String,
@@ -84,6 +86,7 @@ pub(crate) async fn build(
             PackageLanguage::Rust => rust::bundle(topology, generated, output)?,
             PackageLanguage::Python => python::bundle(generated, output)?,
             PackageLanguage::Java => Box::pin(java::bundle(generated, output, terminal)).await?,
+            PackageLanguage::Schemas => schemas::bundle(topology, output)?,
         });
     }
     output.write(&bundles)?;

@@ -17,7 +17,7 @@ use crate::engine::task::SimpleTask;
 use crate::engine::{Failure, RawRecord, Task};
 use crate::record::error::HandlerError;
 use crate::record::message::Message;
-use crate::schema::format::Format;
+use crate::schema::format::{Bytes, Format};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
@@ -46,6 +46,13 @@ impl Consumer {
     #[must_use]
     pub fn assignor(mut self, assignor: Assignor) -> Self {
         self.application.assignor = assignor;
+        self
+    }
+
+    /// Writes dead letters with the partitioner and the codec of `topic`, which [`Self::failure_topics`] names.
+    #[must_use]
+    pub fn dead_letter_topic(mut self, topic: Topic<Bytes, Bytes>) -> Self {
+        self.application.dead_letter_topic = Some(topic);
         self
     }
 

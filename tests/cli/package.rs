@@ -146,3 +146,40 @@ fn an_error_names_its_remedy_and_nothing_is_written() {
         assert!(!shop.path().join("dist").exists(), "{rest}");
     }
 }
+
+#[test]
+fn the_schema_bundle_has_the_files_and_the_wire_settings() {
+    let manifest = "topology: shop\nversion: 2\npackage: { version: 1.4.0 }
+schemas: { order: protos/shop/order.proto, note: note.json }
+topics:
+  orders: { key: string, value: order, partitioner: crc32, compression: gzip, null_keys: true }
+  notes: { value: note, framing: none, headers: { __TypeId__: a.Note } }
+  rates: { key: long, value: double, cleanup: compact }";
+    let order = "syntax = \"proto3\"; package shop; import \"shop/money.proto\"; message Order { Money total = 1; }";
+    let shop = folder(&[("topology.yaml", manifest), ("note.json", r#"{"type": "object"}"#)]);
+    write(shop.path(), "protos/shop/order.proto", order);
+    write(
+        shop.path(),
+        "protos/shop/money.proto",
+        "syntax = \"proto3\"; package shop; message Money { int64 cents = 1; }",
+    );
+    let publish = package(shop.path(), &["--language", "schemas"]).expect_code(0).stdout;
+    assert_contains(&publish, &["--upload-file dist/schemas/shop-schemas-1.4.0.zip"]);
+
+    let read = |path: &str| fs::read_to_string(shop.path().join("dist/schemas").join(path)).expect("it is bundled");
+    assert_eq!(read("protos/shop/order.proto"), order);
+    assert_contains(&read("protos/shop/money.proto"), &["message Money"]);
+    let topics = serde_json::from_str::<serde_json::Value>(&read("topics.json")).unwrap()["topics"].take();
+    let orders = json!({
+        "doc": null, "partitioner": "crc32", "compression": "gzip", "null_keys": true, "null_values": false,
+        "key_version": null, "type_header": null, "keys": [{ "format": "string" }],
+        "values": [{
+            "format": "protobuf", "file": "protos/shop/order.proto", "type": "shop.Order", "framing": "confluent",
+            "subject": "orders-value", "headers": {},
+        }],
+    });
+    assert_eq!(topics["orders"], orders);
+    let note = &topics["notes"]["values"][0];
+    assert_eq!([&note["framing"], &note["headers"]["__TypeId__"]], ["none", "a.Note"]);
+    assert_eq!(topics["rates"]["values"], json!([{ "format": "double", "headers": {} }]));
+}

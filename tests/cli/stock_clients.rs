@@ -1,4 +1,4 @@
-//! Tests what a manifest declares for clients that are not generated, on a cluster without a schema registry.
+//! Tests what a manifest declares for clients that are not generated.
 
 use std::time::Duration;
 
@@ -7,8 +7,9 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use rdkafka::{ClientConfig, Message as _, Offset, TopicPartitionList};
-use topology_tests::poll;
+use topology_tests::registry::Registry;
 use topology_tests::team::Team;
+use topology_tests::{poll, project};
 
 const DECLARED: &str = "schemas: { note: note.json, reading: { file: reading.proto, message: Reading } }
 topics:
@@ -149,4 +150,73 @@ topics: { payments: { value: [charged, refunded], framing: none, headers: { type
     stock.flush(Duration::from_secs(30)).unwrap();
     let shown = [r#"Refunded {"reason":"late"}"#, r#"Charged {"reason":"twice"}"#, "the header `type` is missing"];
     team.expect(&["topic", "tail", "payments", "--from", "earliest", "--until-end"], 0, &shown);
+}
+
+#[test]
+fn a_declared_dead_letter_topic_is_not_purged_of_the_records_of_others() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let alone = "topics: { orders: { key: string, value: string }, failed: { key: bytes, value: bytes } }
+consumers:
+  billing: &billing { topics: [orders], command: [cat], on_error: { then: dead_letter }, dead_letters: failed }";
+    let team = Team::new("shop", &servers, &alone.replace(", on_error: { then: dead_letter }", ""));
+    team.expect(&["lint"], 1, &["service::unusable-dead-letters", "add `on_error: { then: dead_letter }`"]);
+    team.declare(&alone.replace("dead_letters: failed", "dead_letters: orders"));
+    team.expect(&["lint"], 1, &["the consumer also reads this topic"]);
+
+    team.declare(&format!("{alone}\n  audit: *billing"));
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&["topic", "tail", "shop-billing-dead-letters", "--until-end"], 2, &[]);
+    team.expect(&["env", "billing", "--format", "dotenv"], 0, &["TOPOLOGY_DEAD_LETTER_TOPIC=failed"]);
+    let origin = ["topology-topic=orders", "topology-partition=0", "topology-offset=4"].map(|it| ["--header", it]);
+    team.expect(&[&["topic", "produce", "failed", "--key", "YQ==", "YQ=="], origin.as_flattened()].concat(), 0, &[]);
+    team.expect(&["dlq", "purge", "billing", "--yes"], 2, &["may have the records of others"]);
+    team.declare(&alone);
+    team.expect(&["dlq", "purge", "billing", "--yes"], 0, &["deleted 1 dead letter"]);
+}
+
+#[test]
+fn doubles_need_no_registry_and_are_no_keys() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("plant", &servers, "topics: { rates: { key: double, value: double } }");
+    team.expect(&["lint"], 1, &["cannot be `double`", "key: bytes"]);
+    team.declare("topics: { rates: { key: bytes, value: double } }");
+    team.expect(&["apply", "--yes"], 0, &[]);
+    team.expect(&["topic", "produce", "rates", "--key", "YQ==", "2.5"], 0, &[]);
+    team.expect(&["topic", "tail", "rates", "--from", "earliest", "--until-end", "--filter", "value > 2"], 0, &["2.5"]);
+    team.expect(&["plan", "--detailed-exitcode"], 0, &[]);
+}
+
+#[test]
+fn another_notation_of_a_protobuf_file_is_no_change() {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let registry = Registry::start(&servers);
+    let declared = "schemas: { ticket: ticket.proto }
+topics: { tickets: { key: string, value: ticket } }
+producers: { portal: { topics: [tickets], external: true } }";
+    let team = Team::with_registry("desk", &servers, &registry.url, declared);
+    let write = |qualifier: &str, more: &str| {
+        let head = "syntax = \"proto3\";\npackage desk;";
+        team.write(
+            "user.proto",
+            &format!("{head} message User {{ {qualifier}Role role = 1; }} enum Role {{ GUEST = 0; }}"),
+        );
+        let ticket = format!("message Ticket {{ {qualifier}User owner = 1; {more} }}");
+        team.write("ticket.proto", &format!("{head} import \"user.proto\"; {ticket}"));
+    };
+    write("", "");
+    team.expect(&["lint"], 0, &["schema::not-compiled"]);
+    team.expect(&["apply", "--yes"], 0, &[]);
+    write("desk.", "");
+    team.expect(&["plan", "--detailed-exitcode"], 0, &[]);
+    project::edit(&team.folder().join("topology.yaml"), "defaults: {", "defaults: { schemas: { protobuf: compiled },");
+    team.expect(&["plan", "--detailed-exitcode"], 0, &[]);
+
+    write("", "repeated User watchers = 2;");
+    team.expect(&["apply", "--yes"], 0, &[]);
+    let latest = registry.get("/subjects/tickets-value/versions/latest");
+    assert!(latest["schema"].as_str().unwrap().contains("repeated .desk.User watchers"), "{latest}");
+    assert_eq!(latest["version"], 2);
 }

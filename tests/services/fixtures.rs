@@ -61,6 +61,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
     let info = |name| ServiceInfo { topology: "tests", name };
     match role {
         "cluster" => clusters::serve(),
+        "rdkafka" => crate::porting::clients::rdkafka(),
         "application" => crate::embedding::application(),
         "traced application" => crate::traces::services::application(),
         "traced checkout" => crate::traces::services::checkout(),

@@ -58,7 +58,7 @@ impl System {
         registry.wait_ready();
         let variables = vec![("TOPOLOGY_SCHEMA_REGISTRY_URL", &*registry.url.clone().leak())].leak();
         let system = Self { folder, servers, registry, variables };
-        system.run(&["apply", "--yes"]);
+        system.run(&["apply", "--yes", "--manifest", "compiled.yaml"]);
         system
     }
 
@@ -112,7 +112,9 @@ impl System {
     }
 
     fn dead_letters(&self, language: &str) -> Vec<OwnedMessage> {
-        admin::committed_messages(self, &format!("{}-dead-letters", group(language)))
+        let mut letters = admin::committed_messages(self, "failures");
+        letters.retain(|letter| header(letter, "topology-service") == format!("{language}-copier"));
+        letters
     }
 }
 
@@ -120,6 +122,10 @@ impl System {
 fn build() -> PathBuf {
     let folder = project::fixture("languages", "services-languages");
     executables::run(&folder, &["generate"]).expect_code(0);
+    // The services look up the source of a Protobuf file, so they have to find it in another notation.
+    let manifest = fs::read_to_string(folder.join("topology.yaml")).expect("the fixture has a manifest");
+    let compiled = manifest.replace("\ndefaults:\n", "\ndefaults:\n  schemas: { protobuf: compiled }\n");
+    fs::write(folder.join("compiled.yaml"), compiled).expect("the project is writable");
     for (role, class) in [("writer", "Writer"), ("copier", "Copier")] {
         let stubs = [
             (format!("{role}.rs"), format!("rust-{role}/src/main.rs")),

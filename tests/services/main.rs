@@ -47,6 +47,7 @@ mod networks;
 mod other_clients;
 mod outbox;
 mod pipelining;
+mod porting;
 mod postgres;
 mod packs;
 mod process;
@@ -326,6 +327,15 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         java_reproduces_every_record,
         rust_reproduces_every_record,
         kafka_streams_and_mirror_maker_keep_their_topics,
+    }
+    porting as "porting::" {
+        python_between_confluent_serializers,
+        java_between_spring,
+        rust_between_rdkafka,
+        python_between_aiokafka_on_apache_kafka,
+        java_between_franz_go_on_apache_kafka,
+        rust_between_kafkajs_on_apache_kafka,
+        python_between_confluent_serializers_on_apache_kafka,
     }
     java_versions as "java_versions::" {
         the_oldest_libraries_work,

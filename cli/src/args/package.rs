@@ -8,7 +8,8 @@ use super::Format;
 
 #[derive(Debug, Args)]
 pub(crate) struct PackageArgs {
-    /// Languages to package. Default: all that the project generates.
+    /// Languages to package. `schemas` is the schema files and the settings of the topics, for any other language.
+    /// Default: all that the project generates.
     #[arg(long, value_enum, value_name = "LANGUAGE,...", value_delimiter = ',')]
     pub(crate) language: Vec<PackageLanguage>,
     /// Directory to write to. Default: `dist` beside the manifest.
@@ -24,6 +25,7 @@ pub(crate) enum PackageLanguage {
     Rust,
     Python,
     Java,
+    Schemas,
 }
 
 impl PackageLanguage {
@@ -33,6 +35,7 @@ impl PackageLanguage {
             Self::Rust => "rust",
             Self::Python => "python",
             Self::Java => "java",
+            Self::Schemas => "schemas",
         }
     }
 }

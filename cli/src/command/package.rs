@@ -21,8 +21,9 @@ pub(crate) fn run(args: &PackageArgs, scope: &Scope) -> Result<ExitStatus, Failu
             .help("set it in the manifest: `package: { version: 1.0.0 }`"));
     }
     let output = OutputDirectory::new(&project.root, args.out.as_deref(), topology)?;
-    let generated = packaging::generate(topology)?;
-    if !packaging::are_names_locked(&project.root, &generated)? {
+    let has_code = languages != [PackageLanguage::Schemas];
+    let generated = if has_code { packaging::generate(topology)? } else { Vec::new() };
+    if has_code && !packaging::are_names_locked(&project.root, &generated)? {
         terminal.report(
             "warning: generated/topology.lock does not have the current names of the types, so the next version may \
              rename them\n    help: run `topology generate`, and commit the lock file",
@@ -51,6 +52,7 @@ fn languages(topology: &Topology, selected: &[PackageLanguage]) -> Result<Vec<Pa
         PackageLanguage::Rust => topology.has_rust_package(),
         PackageLanguage::Python => topology.package_languages().contains(&Language::Python),
         PackageLanguage::Java => topology.package_languages().contains(&Language::Java),
+        PackageLanguage::Schemas => selected.contains(language),
     });
     if let Some(missing) = selected.iter().find(|language| !languages.contains(language)) {
         let key = missing.as_str();
@@ -58,8 +60,9 @@ fn languages(topology: &Topology, selected: &[PackageLanguage]) -> Result<Vec<Pa
             .help(format!("add `{key}: {{}}` under `package` in the manifest")));
     }
     if languages.is_empty() {
-        return Err(Failure::findings(format!("`{name}` has no generated code to package"))
-            .help("add a language under `package` in the manifest, such as `python: {}`"));
+        return Err(Failure::findings(format!("`{name}` has no generated code to package")).help(
+            "add a language under `package` in the manifest, such as `python: {}`, or pass `--language schemas`",
+        ));
     }
     languages.retain(|language| selected.is_empty() || selected.contains(language));
     Ok(languages)

@@ -47,7 +47,8 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
     let output = output.as_ref().map(|output| output_definition(names, service, consumer, output));
     let error_doc = format!(" {}", preamble::on_error_text(on_error));
     let guarantee = preamble::guarantee(&consumer.reading);
-    let [failures, failure_topics] = preamble::failure_topics(&consumer.reading).unwrap_or_default();
+    let [failures, failure_topics] = preamble::failure_topics(names.topology, service).unwrap_or_default();
+    let dead_letters = service.dead_letters().map(|topic| super::topics::dead_letters(names, topic.value));
     let deadline = consumer.deadline.map(|deadline| {
         let deadline = preamble::duration(deadline);
         quote!(.deadline(#deadline))
@@ -113,6 +114,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
                 .on_error(#on_error)
                 #guarantee
                 #failure_topics
+                #dead_letters
                 #deadline
                 #concurrency
                 #batch_wait

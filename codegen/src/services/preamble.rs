@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
-use topology::internal::ir::{FailureRole, Guarantee, OnError, Reading, Start, Then};
+use topology::internal::ir::{FailureRole, Guarantee, OnError, Reading, Service, Start, Then, Topology};
 use topology::internal::rust::ident::upper_camel_case;
 use topology::name::ServiceName;
 
@@ -125,8 +125,8 @@ pub(super) fn guarantee(reading: &Reading) -> Option<TokenStream> {
 }
 
 /// The constant with the service's retry and dead-letter topics, if any, and the builder call that registers it.
-pub(super) fn failure_topics(reading: &Reading) -> Option<[TokenStream; 2]> {
-    let names = reading.failure_names();
+pub(super) fn failure_topics(topology: &Topology, service: &Service) -> Option<[TokenStream; 2]> {
+    let names = topology.failure_names(service);
     if names.is_empty() {
         return None;
     }

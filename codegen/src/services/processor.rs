@@ -65,7 +65,7 @@ fn library(
     let start = preamble::start(reading.start);
     let on_error = preamble::on_error(&reading.on_error);
     let guarantee = preamble::guarantee(reading);
-    let [failures, failure_topics] = preamble::failure_topics(reading).unwrap_or_default();
+    let [failures, failure_topics] = preamble::failure_topics(names.topology, service).unwrap_or_default();
     let guarantee_doc = format!(" {}", guarantee_text(service, reading.guarantee));
     let error_doc = format!(" {}", preamble::on_error_text(&reading.on_error));
     let globals = service.processor().map(Processor::globals).unwrap_or_default();

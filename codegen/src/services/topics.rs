@@ -52,6 +52,13 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
     }
 }
 
+/// The builder call that passes the partitioner and the codec of a declared dead-letter topic.
+pub(super) fn dead_letters(names: &Names<'_>, id: TopicId) -> TokenStream {
+    let topic = &names.topology[id];
+    let (name, partitioner, compression) = (topic.name.as_str(), partitioner(topic), compression(names, topic));
+    quote!(.dead_letter_topic(topology_runtime::Topic::new(#name) #partitioner #compression))
+}
+
 /// The builder calls for a key and a value whose Avro schemas allow null at their roots.
 fn nulls(names: &Names<'_>, service: &Service, topic: TopicId) -> TokenStream {
     let topology = names.topology;

@@ -59,6 +59,7 @@ impl Names<'_> {
         let record = self.owned(topic.value.value);
         match self.topology.plain_message(topic) {
             Some(_) => quote!(format::PlainProtobuf<#record>),
+            None if topic.has_double_values => quote!(format::Double<#record>),
             None if self.topology.type_header(topic).is_some() => quote!(format::PlainOneOf<#record>),
             None => quote!(format::PlainJson<#record>),
         }

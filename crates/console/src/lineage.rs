@@ -149,9 +149,9 @@ fn failure_topics(topology: &Topology, service: &Service, reached: &Reached) -> 
     key_changes.extend(
         outputs(service, reached).into_iter().flat_map(|(_, changes)| changes).filter(|change| change.stage.is_some()),
     );
-    let topics = topology.failure_topics(service).into_iter().map(|topic| LineageTopic {
-        topic: topic.name.to_string(),
-        role: if topic.role == FailureRole::DeadLetters { TopicRole::DeadLetters } else { TopicRole::Retry },
+    let topics = topology.failure_names(service).into_iter().map(|(name, role)| LineageTopic {
+        topic: name.to_string(),
+        role: if role == FailureRole::DeadLetters { TopicRole::DeadLetters } else { TopicRole::Retry },
         is_compacted: false,
         key_changes: key_changes.clone(),
     });

@@ -172,6 +172,7 @@ fn messages(topology: &Topology, topic: &Topic) -> Map<String, Value> {
     }
     let message = |id: SchemaId| {
         let content = match topology[id].kind {
+            _ if topic.has_double_values => "application/octet-stream",
             SchemaKind::Avro { .. } => "avro/binary",
             SchemaKind::Protobuf { .. } => "application/x-protobuf",
             SchemaKind::Json { .. } => "application/json",

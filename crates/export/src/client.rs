@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 use topology::internal::ir::{
-    Assignor, Consumer, Environment, FailureRole, Guarantee, Partitioner, Payload, Reading, SecurityProtocol, Service,
+    Assignor, Consumer, Environment, FailureRole, Guarantee, Partitioner, Payload, SecurityProtocol, Service,
     ServiceKind, Side, Start, SubjectNameStrategy, Topic, TopicId, Topology,
 };
 use topology::source::Spanned;
@@ -57,16 +57,19 @@ pub enum Role {
 /// Whether a service needs a client of this kind.
 pub fn needs_client(role: Role, service: &Service) -> bool {
     match role {
-        Role::Producer => service.writes().next().is_some() || !own_failure_topics(service).is_empty(),
+        Role::Producer => service.writes().next().is_some() || writes_own_dead_letters(service),
         Role::Consumer => service.reading().is_some(),
     }
 }
 
+fn writes_own_dead_letters(service: &Service) -> bool {
+    !service.has_generated_code() && service.reading().is_some_and(|reading| !reading.failure_names().is_empty())
+}
+
 /// The dead-letter topic and the retry topic of a service that handles its failures without generated code, each with
 /// the name of its variable.
-fn own_failure_topics(service: &Service) -> Vec<(&'static str, String)> {
-    let topics =
-        service.reading().filter(|_| !service.has_generated_code()).map(Reading::failure_names).unwrap_or_default();
+fn own_failure_topics(topology: &Topology, service: &Service) -> Vec<(&'static str, String)> {
+    let topics = if writes_own_dead_letters(service) { topology.failure_names(service) } else { Vec::new() };
     let variable = |role| if role == FailureRole::DeadLetters { "DEAD_LETTER_TOPIC" } else { "RETRY_TOPIC" };
     topics.into_iter().map(|(name, role)| (variable(role), name.to_string())).collect()
 }
@@ -84,7 +87,7 @@ pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String,
         variables.push(("OUTPUT_TOPICS", topic_names(topology, service.writes()).join(",")));
         variables.push(("PRODUCER_CONFIG", config(librdkafka_producer(topology, service))));
     }
-    variables.extend(own_failure_topics(service));
+    variables.extend(own_failure_topics(topology, service));
     variables.extend(transactional_id_prefix(service).map(|prefix| ("TRANSACTIONAL_ID_PREFIX", prefix)));
     variables.into_iter().map(|(name, value)| (format!("TOPOLOGY_{name}"), value)).collect()
 }
@@ -204,13 +207,14 @@ fn librdkafka_producer(topology: &Topology, service: &Service) -> Vec<Property> 
 
 /// The partitioner of all output topics that have keys, or murmur2 if they differ.
 fn partitioner(topology: &Topology, service: &Service) -> Partitioner {
-    let keyed = service.writes().map(|id| &topology[id.value]).filter(|topic| topic.key.value != Payload::Nothing);
+    let written = service.writes_with_dead_letters().map(|id| &topology[id.value]);
+    let keyed = written.filter(|topic| topic.key.value != Payload::Nothing);
     common(keyed.map(Topic::partitioner)).unwrap_or_default()
 }
 
 /// The codec that all output topics declare. Without this property, clients do not compress.
 fn compression(topology: &Topology, service: &Service) -> Option<Property> {
-    let codec = common(service.writes().map(|id| topology[id.value].compression))??;
+    let codec = common(service.writes_with_dead_letters().map(|id| topology[id.value].compression))??;
     Some(("compression.type", codec.as_str().to_owned()))
 }
 

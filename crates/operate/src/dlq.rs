@@ -16,7 +16,7 @@ use records::{Partitions, Place, Record, timestamp};
 use schema::internal::CollectMap as _;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use topology::internal::ir::{Connector, Then};
+use topology::internal::ir::{Connector, Service, Then, Topology};
 
 use crate::failure::Failure;
 use crate::operations::context::{ClusterContext, Decoded, Owner};
@@ -35,6 +35,8 @@ pub struct DeadLetterQueue<'c> {
     /// The name of the topic.
     pub topic: String,
     sink: Option<&'c Connector>,
+    /// The service, if its topic is declared, and so can have the dead letters of other services.
+    sharer: Option<&'c Service>,
     queue: dlq::DeadLetterQueue,
     /// For a stateful processor, the only topics whose dead letters can be replayed.
     stateless_inputs: Option<BTreeSet<String>>,
@@ -84,7 +86,7 @@ impl<'c> DeadLetterQueue<'c> {
         if let Some((topology, sink)) = context.manifest().zip(context.sink_of(&owner)) {
             return Self::find(context, owner)?.ok_or_else(|| sink::no_queue(topology, sink));
         }
-        let topic = owner.dead_letter_topic();
+        let topic = context.dead_letter_topic(&owner);
         let reading = context.service_of(&owner).and_then(|service| service.reading());
         let is_declared = reading.is_some_and(|reading| reading.on_error.then == Then::DeadLetter);
         Self::find(context, owner)?.ok_or_else(|| {
@@ -104,7 +106,7 @@ impl<'c> DeadLetterQueue<'c> {
         let client = Partitions::connect(&context.cluster, None)?;
         let mut queues = Vec::new();
         for owner in context.owners() {
-            if client.of(&owner.dead_letter_topic())?.is_some() {
+            if client.of(&context.dead_letter_topic(&owner))?.is_some() {
                 queues.extend(Self::find(context, owner)?);
             }
         }
@@ -113,18 +115,21 @@ impl<'c> DeadLetterQueue<'c> {
 
     fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
         let sink = context.sink_of(&owner);
-        let topic = match context.manifest().zip(sink.map(|sink| &sink.dead_letters)) {
-            None => owner.dead_letter_topic(),
-            Some((topology, Some(topic))) => topology[topic.value].name.to_string(),
-            Some((_, None)) => return Ok(None),
-        };
-        let queue = dlq::DeadLetterQueue::open(&context.cluster, &topic, &owner.retry_topic())?;
+        if sink.is_some_and(|sink| sink.dead_letters.is_none()) {
+            return Ok(None);
+        }
+        let topic = context.dead_letter_topic(&owner);
+        // Services can share a declared topic, so each one tracks its replays in a group of its own.
+        let progress = format!("{}-replay", owner.dead_letter_topic());
+        let queue = dlq::DeadLetterQueue::open_as(&context.cluster, &progress, &topic, &owner.retry_topic())?;
+        let sharer = context.service_of(&owner).filter(|service| service.dead_letters().is_some());
         let stateless_inputs = context.stateless_inputs(&owner);
         Ok(queue.map(|queue| Self {
             context,
             owner,
             topic,
             sink,
+            sharer,
             queue,
             stateless_inputs,
             unrecognized: AtomicUsize::new(0),
@@ -154,12 +159,11 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
-        if self.context.manifest().zip(self.sink).is_some_and(|(topology, sink)| sink::is_shared(topology, sink)) {
-            return Err(Failure::usage(format!(
-                "cannot purge `{}`: the topic may have the records of others",
-                self.topic
-            ))
-            .help("give the sink a topic of its own under `dead_letters`; nothing was deleted"));
+        if self.context.manifest().is_some_and(|topology| is_shared(topology, &self.topic)) {
+            let refusal = format!("cannot purge `{}`: the topic may have the records of others", self.topic);
+            let noun = if self.sink.is_some() { "sink" } else { "consumer" };
+            return Err(Failure::usage(refusal)
+                .help(format!("give the {noun} a topic of its own under `dead_letters`; nothing was deleted")));
         }
         let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect_map();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
@@ -175,7 +179,8 @@ impl<'c> DeadLetterQueue<'c> {
         self.unrecognized.store(0, Ordering::Relaxed);
         while let Some(record) = reader.next().await? {
             let Some(headers) = self.headers(&record) else {
-                self.unrecognized.fetch_add(usize::from(self.sink.is_none()), Ordering::Relaxed);
+                let is_unrecognized = self.sink.is_none() && DeadLetterHeaders::of(&record).is_none();
+                self.unrecognized.fetch_add(usize::from(is_unrecognized), Ordering::Relaxed);
                 continue;
             };
             if filter.matches(&headers) {
@@ -187,7 +192,7 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// The failure of a record; `None` if it is no dead letter of this queue.
     pub(crate) fn headers(&self, record: &Record) -> Option<DeadLetterHeaders> {
-        self.sink.map_or_else(|| DeadLetterHeaders::of(record), |sink| sink::headers(sink, record))
+        self.sink.map_or_else(|| own_headers(self.sharer, record), |sink| sink::headers(sink, record))
     }
 
     /// The offsets of the queue at the time it was opened.
@@ -252,6 +257,24 @@ impl<'c> DeadLetterQueue<'c> {
             content: Map::new(),
         }
     }
+}
+
+/// The failure of a record, unless it names another service than the one that shares the topic.
+fn own_headers(sharer: Option<&Service>, record: &Record) -> Option<DeadLetterHeaders> {
+    let is_named = |service: &Service, name: &str| {
+        name.is_empty()
+            || name == service.name.as_str()
+            || service.was.as_ref().is_some_and(|was| name == was.value.as_str())
+    };
+    DeadLetterHeaders::of(record).filter(|headers| sharer.is_none_or(|service| is_named(service, &headers.service)))
+}
+
+/// Whether a declared dead-letter topic is external, or has several writers in the manifest.
+fn is_shared(topology: &Topology, name: &str) -> bool {
+    let Some((id, topic)) = topology.topics().find(|(_, topic)| topic.name.as_str() == name) else { return false };
+    let of_services = topology.services.iter().flat_map(Service::writes_with_dead_letters);
+    let writers = topology.existing_connectors().flat_map(Connector::writes).chain(of_services);
+    topic.external.is_some() || writers.filter(|written| written.value == id).count() > 1
 }
 
 fn needs_state(stateless_inputs: Option<&BTreeSet<String>>, headers: &DeadLetterHeaders) -> bool {

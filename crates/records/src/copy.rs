@@ -46,11 +46,24 @@ impl Copier {
 
     /// Returns the next batch, or `None` at the end. Records for which `to_copy` returns `None` are skipped.
     pub async fn next(&mut self, to_copy: impl Fn(Record) -> Option<NewRecord>) -> Result<Option<Batch>, Error> {
+        self.next_among(|_| true, to_copy).await
+    }
+
+    /// As [`Self::next`], but the records that `counts` rejects are treated as gaps in the offsets.
+    #[doc(hidden)]
+    pub async fn next_among(
+        &mut self,
+        counts: impl Fn(&Record) -> bool,
+        to_copy: impl Fn(Record) -> Option<NewRecord>,
+    ) -> Result<Option<Batch>, Error> {
         let (mut batch, mut bytes) = (Batch::default(), 0);
         while batch.copies.len() < MAX_BATCH_RECORDS
             && bytes <= MAX_BATCH_BYTES
             && let Some(record) = self.reader.next().await?
         {
+            if !counts(&record) {
+                continue;
+            }
             let partition = (record.place.topic.clone(), record.place.partition);
             let end = record.place.offset + 1;
             let first = self.next_offsets.insert(partition.clone(), end).unwrap_or_default();

@@ -116,8 +116,8 @@ pub struct Decoder<S> {
     deserializers: Deserializers,
     /// The topics whose keys are JSON without a schema id.
     unframed_keys: BTreeSet<String>,
-    /// The topics whose values are Protobuf without a schema id: the position of the schema in `cache`, and the message
-    /// indexes.
+    /// The topics whose values are Protobuf without a schema id, or doubles: the position of the schema in `cache`,
+    /// and the message indexes, which a double lacks.
     unframed_messages: BTreeMap<String, (usize, Vec<u8>)>,
     cache: SchemaCache,
     /// The schema ids of the value subject and of the key subject of each topic.
@@ -163,13 +163,16 @@ impl<S: Schemas> Decoder<S> {
         Self { unframed_keys, ..self }
     }
 
-    /// Reads the values of a topic that have no schema id as this Protobuf message.
+    /// Reads the values of a topic that have no schema id as this Protobuf message or, with an Avro schema, as doubles.
     #[doc(hidden)]
     pub fn declare_message(&mut self, topic: &str, document: &Document, message: &str) {
-        let Document::Protobuf(file) = document else { return };
+        let indexes = match document {
+            Document::Protobuf(file) => protobuf::indexes_of(file, message),
+            Document::Avro(_) | Document::Json(_) => Vec::new(),
+        };
         let position = self.cache.entries.len();
         self.cache.entries.push(Ok((0, Schema::of(document.clone()))));
-        self.unframed_messages.insert(topic.to_owned(), (position, protobuf::indexes_of(file, message)));
+        self.unframed_messages.insert(topic.to_owned(), (position, indexes));
     }
 
     /// Whether the values of a topic are read as a [declared message](Self::declare_message).

@@ -33,7 +33,13 @@ pub struct DeadLetterQueue {
 impl DeadLetterQueue {
     /// Opens a dead-letter topic, or returns `None` if it does not exist. Records are replayed to `retry_topic`.
     pub fn open(cluster: &Cluster, topic: &str, retry_topic: &str) -> Result<Option<Self>, Error> {
-        let client = Partitions::connect(cluster, Some(&format!("{topic}-replay")))?;
+        Self::open_as(cluster, &format!("{topic}-replay"), topic, retry_topic)
+    }
+
+    /// As [`Self::open`], with the group whose offsets track the replays.
+    #[doc(hidden)]
+    pub fn open_as(cluster: &Cluster, group: &str, topic: &str, retry_topic: &str) -> Result<Option<Self>, Error> {
+        let client = Partitions::connect(cluster, Some(group))?;
         let Some(numbers) = client.of(topic)? else { return Ok(None) };
         let partitions: Vec<PartitionId> = numbers.into_iter().map(|number| (topic.to_owned(), number)).collect();
         let bounds = client.bounds(&partitions)?;

@@ -26,7 +26,8 @@ pub struct Encoder {
 #[derive(Clone, Debug)]
 enum Serializer {
     Plain(Payload),
-    Avro { id: u32, codec: JsonCodec },
+    // Without a schema id, the schema is `"double"`, and values are big endian.
+    Avro { id: Option<u32>, codec: JsonCodec },
     Protobuf { id: Option<u32>, document: protobuf_schema::Document, message: String },
     Json { id: Option<u32>, document: json::Document, validator: SchemaValidator, has_logical_types: bool },
 }
@@ -45,7 +46,7 @@ impl Encoder {
     /// If the schema cannot be used to validate values.
     pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, ValidationError> {
         let serializer = match document {
-            Document::Avro(document) => Serializer::Avro { id, codec: avro::codec(&document) },
+            Document::Avro(document) => Serializer::Avro { id: Some(id), codec: avro::codec(&document) },
             Document::Protobuf(document) => {
                 let message = message.or_else(|| document.record_name()).unwrap_or_default();
                 Serializer::Protobuf { id: Some(id), document, message }
@@ -71,11 +72,13 @@ impl Encoder {
         if self.is_json() { self.without_schema_id() } else { self }
     }
 
-    /// The same serializer for plain JSON or plain Protobuf.
+    /// The same serializer for plain JSON, plain Protobuf or doubles.
     #[doc(hidden)]
     #[must_use]
     pub fn without_schema_id(mut self) -> Self {
-        if let Serializer::Json { id, .. } | Serializer::Protobuf { id, .. } = &mut self.serializer {
+        if let Serializer::Json { id, .. } | Serializer::Protobuf { id, .. } | Serializer::Avro { id, .. } =
+            &mut self.serializer
+        {
             *id = None;
         }
         self
@@ -131,7 +134,7 @@ impl Encoder {
     /// If the key does not match the schema, or no generated service can write it.
     pub fn write_key(&self, key: &Value) -> Result<Vec<u8>, ValidationError> {
         let (schema, payload) = match &self.serializer {
-            Serializer::Avro { id, codec } => (*id, avro::write_key(codec, key)?),
+            Serializer::Avro { id: Some(id), codec } => (*id, avro::write_key(codec, key)?),
             Serializer::Protobuf { id: Some(id), document, message } => {
                 (*id, protobuf::write_key(document, message, key)?)
             }
@@ -140,7 +143,7 @@ impl Encoder {
                 codec::internal::escape_like_connect(&mut bytes, 0);
                 return Ok(bytes);
             }
-            Serializer::Plain(_) | Serializer::Json { .. } | Serializer::Protobuf { .. } => return self.write(key),
+            _ => return self.write(key),
         };
         Ok(Frame { schema, payload: &payload }.bytes())
     }
@@ -153,7 +156,8 @@ impl Encoder {
     pub fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
         let (schema, payload) = match &self.serializer {
             Serializer::Plain(payload) => return plain::write(*payload, value),
-            Serializer::Avro { id, codec } => (*id, avro::write(codec, value)?),
+            Serializer::Avro { id: Some(id), codec } => (*id, avro::write(codec, value)?),
+            Serializer::Avro { id: None, codec } => return Ok(avro::write(codec, value)?.into_iter().rev().collect()),
             Serializer::Protobuf { id, document, message } => {
                 let (indexes, body) = protobuf::write(document, message, value)?;
                 let Some(id) = id else { return Ok(body) };

@@ -189,6 +189,10 @@ fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
         let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).prefixed();
         collector.needs(right, "uses transactions", service.declared);
     }
+    if let Some(topic) = service.dead_letters() {
+        let right = Right::topic(Operation::Write, &topology[topic.value].name);
+        collector.needs(right, "writes to its dead-letter topic", topic.location);
+    }
     for topic in failures {
         let (operations, activity) = match topic.role {
             FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),

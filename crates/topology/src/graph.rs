@@ -319,7 +319,7 @@ fn records(topology: &Topology) -> Vec<Edge> {
     for (service, id) in topology.services.iter().zip(service_ids(topology)) {
         let flow = |from: &str, to: &str, topic| edge(from, to, values(topology, topic), EdgeKind::Records);
         edges.extend(distinct(service.reads()).map(|topic| flow(&topic_id(topic), &id, topic)));
-        edges.extend(distinct(service.writes()).map(|topic| Edge {
+        edges.extend(distinct(service.writes_with_dead_letters()).map(|topic| Edge {
             only_from: only_from(service, topic).into_iter().map(topic_id).collect(),
             ..flow(&id, &topic_id(topic), topic)
         }));

@@ -52,7 +52,7 @@ pub mod internal {
 
     pub use crate::import::catalog::{Catalog, CatalogSubject, CatalogVersion, VersionKey};
     pub use crate::import::payloads::{Remarks, Survey};
-    pub use crate::import::sample::{KeyPlacement, SideSample, TopicSample, WriterSchema};
+    pub use crate::import::sample::{HeaderSample, KeyPlacement, SideSample, TopicSample, WriterSchema};
     pub use crate::import::selection::{Omission, Omissions, Patterns};
     pub use crate::import::standalone::json_key_project;
     pub use crate::import::tools::resembles_internal;

@@ -36,6 +36,7 @@ mod language;
 mod hosting;
 mod wire;
 mod unknown_fields;
+mod protobuf_form;
 mod headers;
 mod package;
 mod version;
@@ -120,6 +121,7 @@ pub use namespace::Namespace;
 pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
 pub(crate) use pinned::pinned_files;
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
+pub(crate) use protobuf_form::ProtobufForm;
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use replicas::Replicas;
 pub use retractions::Retractions;
@@ -191,6 +193,8 @@ pub struct Topology {
     pub(crate) lints: Lints,
     /// The defaults of generated services.
     pub(crate) service_defaults: ServiceDefaults,
+    /// The form in which Protobuf files are registered.
+    pub(crate) protobuf_form: ProtobufForm,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
     /// The declarations under `connectors`; see [`Topology::connectors`].
@@ -309,6 +313,8 @@ pub struct Topic {
     pub unframed: Option<Location>,
     /// The location of `key_framing: none`, if its keys are plain JSON without a schema id.
     pub unframed_keys: Option<Location>,
+    /// Whether its values are those of Kafka's `DoubleSerializer`. They have an Avro schema, and are unframed.
+    pub has_double_values: bool,
     /// The registered version of the key subject whose id its keys are written with, if declared.
     pub key_version: Option<Spanned<NonZeroU32>>,
     /// The location of `null_keys: true`; see [`Topic::has_null_keys`].

@@ -25,7 +25,9 @@ mod time;
 mod ordering;
 mod sources;
 mod sinks;
+mod dead_letters;
 mod partitioners;
+mod protobuf_form;
 mod headers;
 mod aggregates;
 mod joins;
@@ -113,6 +115,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     stages::check(topology, &mut findings);
     state::check(topology, &mut findings);
     sinks::check(topology, &mut findings);
+    dead_letters::check(topology, &mut findings);
     partitioners::check(topology, &mut findings);
     headers::check(topology, &mut findings);
     lookups::check(topology, &mut findings);
@@ -124,6 +127,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     subjects::check(topology, &mut findings);
     definitions::check(topology, &mut findings);
     framing::check(topology, &mut findings);
+    protobuf_form::check(topology, &mut findings);
     json::check(topology, &mut findings);
     key_tuples::check(topology, &mut findings);
     keys::check(topology, &mut findings);
@@ -154,6 +158,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         ordering::RULES,
         sources::RULES,
         sinks::RULES,
+        dead_letters::RULES,
         partitioners::RULES,
         headers::RULES,
         aggregates::RULES,
@@ -167,6 +172,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         contracts::RULES,
         definitions::RULES,
         framing::RULES,
+        protobuf_form::RULES,
         json::RULES,
         key_tuples::RULES,
         package::RULES,

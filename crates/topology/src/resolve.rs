@@ -13,7 +13,7 @@
 //! * [`version`]: the version of the manifest. No later step knows it.
 //! * [`allowance`]: `allow` entries; [`lints`]: lint levels.
 //! * [`setting`]: settings of services; [`workload`]: their ports and resources; [`kubernetes`]: their pods.
-//! * [`service_defaults`]: the defaults of generated services.
+//! * [`versioned_defaults`]: the defaults of generated services and of schemas.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
 //! * [`tables`]: the topics and schemas that the tables of a source imply.
@@ -42,7 +42,7 @@ mod tables;
 mod contract;
 mod topic;
 mod setting;
-mod service_defaults;
+mod versioned_defaults;
 mod workload;
 mod kubernetes;
 mod service;
@@ -127,14 +127,15 @@ fn resolve_with(
         roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, project.rules, findings)).collect();
     let defaults =
         root.get("defaults").and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
-    let service_defaults = service_defaults::resolve(defaults.as_ref(), version.value, findings);
+    let service_defaults = versioned_defaults::services(defaults.as_ref(), version.value, findings);
+    let protobuf_form = versioned_defaults::protobuf_form(defaults.as_ref(), version.value, findings);
     let internal_retention = defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default();
     let defaults = topic::defaults(defaults.as_ref(), findings);
     let connectors = roots.section("connectors", "connector", findings);
     let tables = tables::resolve(&connectors, project.sources, findings);
-    let contracts = contract::resolve(&roots.section("schemas", "schema", findings), &tables, project, findings);
+    let (schemas, section) = (roots.section("schemas", "schema", findings), roots.section("topics", "topic", findings));
+    let contracts = contract::resolve((&schemas, &section), &tables, project, findings);
     let mut choices = Vec::new();
-    let section = roots.section("topics", "topic", findings);
     let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
     let choices = RefCell::new(choices);
@@ -189,6 +190,7 @@ fn resolve_with(
         allowances,
         lints: lints::resolve(&root, &version, project.rules, findings),
         service_defaults,
+        protobuf_form,
         services: services.list,
         connectors: connectors.list,
         layers: Arc::new(Layers {

@@ -17,6 +17,7 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
         "schemas/order.avsc" => include_str!("../../../examples/shop/schemas/order.avsc"),
         "schemas/payment.avsc" => include_str!("../../../examples/shop/schemas/payment.avsc"),
         "schemas/revenue.avsc" => include_str!("../../../examples/shop/schemas/revenue.avsc"),
+        "ticket.proto" => "syntax = \"proto3\"; message Ticket { State state = 1; } enum State { OPEN = 0; }",
         "untitled.json" => r#"{"type": "object"}"#,
         "seat.json" => {
             r#"{"type": "object", "properties": {"row": {"type": "integer"}, "place": {"type": "integer"}}, "required": ["row", "place"]}"#

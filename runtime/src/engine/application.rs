@@ -30,7 +30,7 @@ use super::savepoint::{SavepointExchange, follower};
 use super::transactions::{Sizing, Transactions};
 use crate::client::config;
 use crate::client::producer::Producer;
-use crate::schema::format::Format;
+use crate::schema::format::{Bytes, Format};
 use crate::schema::prefix;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
@@ -130,6 +130,8 @@ pub(crate) struct Application<R = TaskResources> {
     pub(crate) inheritance: HeaderInheritance,
     pub(crate) on_error: OnError,
     pub(crate) failure_topics: FailureTopics,
+    /// The dead-letter topic, if it is a declared topic.
+    pub(crate) dead_letter_topic: Option<Topic<Bytes, Bytes>>,
     pub(crate) deadline: Option<Duration>,
     pub(crate) batch_wait: Duration,
     pub(crate) concurrency: Option<NonZeroUsize>,
@@ -172,6 +174,7 @@ impl<R: Clone> Application<R> {
             inheritance: HeaderInheritance::default(),
             on_error: OnError::default(),
             failure_topics: FailureTopics::default(),
+            dead_letter_topic: None,
             deadline: None,
             batch_wait: Duration::ZERO,
             concurrency: None,
@@ -199,7 +202,7 @@ impl<R: Clone> Application<R> {
 
     /// The output topics: the sinks, then the retry and dead-letter topics.
     pub(crate) fn outputs(&self) -> Vec<TopicSchemas> {
-        self.sinks.iter().cloned().chain(self.failure_topics.schemas(&self.inputs)).collect()
+        self.sinks.iter().cloned().chain(self.failure_topics.schemas(&self.inputs, self.dead_letter_topic)).collect()
     }
 
     /// Describes the results that the processor holds back, for comparison with the metadata of its committed offsets.

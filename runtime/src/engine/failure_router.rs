@@ -58,11 +58,11 @@ impl FailureTopics {
     }
 
     /// The producer's settings for these topics. Their size limit fits any record of `sources` plus failure headers.
-    pub(crate) fn schemas(&self, sources: &[TopicSchemas]) -> Vec<TopicSchemas> {
+    pub(crate) fn schemas(&self, sources: &[TopicSchemas], declared: Option<Topic<Bytes, Bytes>>) -> Vec<TopicSchemas> {
         let largest = sources.iter().filter_map(|topic| topic.max_message_bytes).max().unwrap_or_default();
         let limit = largest.max(config::MAX_MESSAGE_BYTES) + HEADER_BYTES;
-        let topic = |name| TopicSchemas::of(Topic::<Bytes, Bytes>::on_cluster(name).with_max_message_bytes(limit));
-        self.names().map(topic).collect()
+        let topic = |name| declared.filter(|_| self.dead_letters == Some(name)).unwrap_or(Topic::on_cluster(name));
+        self.names().map(|name| TopicSchemas::of(topic(name).with_max_message_bytes(limit))).collect()
     }
 }
 

@@ -10,6 +10,7 @@ mod plain_one_of;
 
 use std::borrow::Borrow;
 use std::marker::PhantomData;
+use std::ops::Deref;
 
 use topology_codec::{Contract, Event, SchemaFormat};
 
@@ -111,6 +112,10 @@ pub struct Int;
 /// A 64-bit number, eight bytes big endian, as Kafka's `LongSerializer` writes it.
 #[derive(Clone, Copy, Debug)]
 pub struct Long;
+
+/// A floating-point number, eight bytes big endian, as Kafka's `DoubleSerializer` writes it.
+#[derive(Clone, Copy, Debug)]
+pub struct Double<T>(PhantomData<fn() -> T>);
 
 /// An Avro record, prefixed with its schema id.
 #[derive(Clone, Copy, Debug)]
@@ -283,6 +288,22 @@ impl Format for Long {
     #[inline]
     fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<i64, Undecodable> {
         fixed(payload).map(i64::from_be_bytes)
+    }
+}
+
+impl<T> private::Sealed for Double<T> {}
+
+impl<T: Deref<Target = f64> + From<f64> + Send + Sync + 'static> Format for Double<T> {
+    type Value = T;
+    type Borrowed = T;
+
+    fn encode(value: &T, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+        out.extend_from_slice(&value.to_be_bytes());
+        Presence::Bytes
+    }
+
+    fn decode(payload: Option<&[u8]>, _: &SideSchemas) -> Result<T, Undecodable> {
+        fixed(payload).map(f64::from_be_bytes).map(T::from)
     }
 }
 

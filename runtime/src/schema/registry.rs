@@ -118,20 +118,31 @@ impl Registry {
     /// The id under which a schema is registered as a version of `subject`.
     pub(crate) async fn look_up(&self, subject: &str, contract: &'static Contract) -> Result<u32, RegistryError> {
         let subject = subject.to_owned();
-        self.on_blocking_thread(move |this| {
-            let (mut versions, prefix) = (BTreeMap::new(), super::prefix::of_references(&subject));
-            for reference in contract.references {
-                let lookup_body = lookup_body(contract.format, reference.text, reference.refers_to, &versions, prefix);
-                let path = format!("/subjects/{}", encoded(&super::reference::subject(reference.name, prefix)));
-                let body = this.request(&path, Some(lookup_body))?;
-                let version = body["version"].as_i64().ok_or_else(|| this.unexpected("a version"))?;
-                versions.insert(reference.name, version);
+        self.on_blocking_thread(move |this| match this.by_text(&subject, contract) {
+            // Compilers and registries print one Protobuf file in different notations.
+            Err(missing @ RegistryError::NotFound { .. }) if contract.format == SchemaFormat::Protobuf => {
+                match this.newest_identical(&subject, contract) {
+                    Err(error) if error.is_permanent() => Err(missing),
+                    found => found?.ok_or(missing),
+                }
             }
-            let lookup_body = lookup_body(contract.format, contract.text, contract.refers_to, &versions, prefix);
-            let body = this.request(&format!("/subjects/{}", encoded(&subject)), Some(lookup_body))?;
-            id_of(&body).ok_or_else(|| this.unexpected("an id"))
+            found => found,
         })
         .await
+    }
+
+    fn by_text(&self, subject: &str, contract: &Contract) -> Result<u32, RegistryError> {
+        let (mut versions, prefix) = (BTreeMap::new(), super::prefix::of_references(subject));
+        for reference in contract.references {
+            let lookup_body = lookup_body(contract.format, reference.text, reference.refers_to, &versions, prefix);
+            let path = format!("/subjects/{}", encoded(&super::reference::subject(reference.name, prefix)));
+            let body = self.request(&path, Some(lookup_body))?;
+            let version = body["version"].as_i64().ok_or_else(|| self.unexpected("a version"))?;
+            versions.insert(reference.name, version);
+        }
+        let lookup_body = lookup_body(contract.format, contract.text, contract.refers_to, &versions, prefix);
+        let body = self.request(&format!("/subjects/{}", encoded(subject)), Some(lookup_body))?;
+        id_of(&body).ok_or_else(|| self.unexpected("an id"))
     }
 
     /// The schema id that a partitioning subject pins; `None` if the subject does not exist.

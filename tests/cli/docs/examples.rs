@@ -29,6 +29,7 @@ struct Example<'a> {
 enum Toolchain {
     Rust,
     Python,
+    NodeAndGo,
 }
 
 #[test]
@@ -39,6 +40,11 @@ fn plain_examples_print_what_their_pages_show() {
 #[test]
 fn python_examples_print_what_their_pages_show() {
     follow_all(Some(Toolchain::Python), tempfile::tempdir().expect("a temporary directory").path());
+}
+
+#[test]
+fn typescript_and_go_examples_print_what_their_pages_show() {
+    follow_all(Some(Toolchain::NodeAndGo), tempfile::tempdir().expect("a temporary directory").path());
 }
 
 #[test]
@@ -82,7 +88,8 @@ fn examples(page: &Page) -> Vec<Example<'_>> {
                 "cluster" => example.has_cluster = true,
                 "rust" => example.toolchain = Some(Toolchain::Rust),
                 "python" => example.toolchain = Some(Toolchain::Python),
-                _ => panic!("{}:{start}: `{option}` is not `cluster`, `rust` or `python`", page.path),
+                "node-and-go" => example.toolchain = Some(Toolchain::NodeAndGo),
+                _ => panic!("{}:{start}: `{option}` is not `cluster` or a toolchain", page.path),
             }
         }
         examples.push(example);

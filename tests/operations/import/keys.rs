@@ -1,5 +1,6 @@
 //! Tests the partitioner that `import` declares, and its warnings about keys that generated producers would move.
 
+use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::BaseRecord;
 use records::internal::crc32_partition_of;
 use records::partitioner::partition_of;
@@ -72,6 +73,22 @@ fn a_codec_is_declared_only_if_no_other_is_in_use() {
     let project = existing.import(&[]);
     let codecs = ["one", "two", "plain"].map(|topic| project.topic(topic)["compression"].clone());
     assert_eq!(codecs, [json!("gzip"), json!(null), json!(null)]);
+}
+
+#[test]
+fn a_type_header_is_declared_only_if_all_values_agree() {
+    let existing = Existing::start(&["same", "several", "some"]);
+    for (topic, name) in
+        [("same", "a.Order"), ("same", "a.Order"), ("several", "a.Order"), ("several", "a.Refund"), ("some", "a.Order")]
+    {
+        let headers = OwnedHeaders::new().insert(Header { key: "__TypeId__", value: Some(name) });
+        existing.send(BaseRecord::to(topic).payload(&b"{}"[..]).headers(headers));
+    }
+    existing.produce("some", 0, None, Some(b"{}"));
+    let project = existing.import(&[]);
+    let headers = ["same", "several", "some"].map(|topic| project.topic(topic)["headers"].clone());
+    assert_eq!(headers, [json!({ "__TypeId__": "a.Order" }), json!(null), json!(null)]);
+    assert_eq!(project.output.matches("differ in the header `__TypeId__`").count(), 2, "{}", project.output);
 }
 
 #[test]

@@ -4,8 +4,10 @@
 //! Values are compared as `topic tail` shows them, because the order of map entries and JSON properties is free.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use rdkafka::message::Message as _;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
@@ -55,18 +57,24 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
     }
     // Plain Protobuf from a stock client: a parcel with the number 1, and one with only defaults.
     system.write(&[vec![0x08, 1], Vec::new()].map(|value| Raw { topic: "letters", key: None, value: Some(value) }));
+    let double = |value: Vec<u8>| Raw { topic: "doubles", key: Some("rate".into()), value: Some(value) };
+    system.write(&[1.5, -0.0, f64::MIN_POSITIVE, f64::INFINITY].map(|number| double(number.to_be_bytes().into())));
+    system.run(&["topic", "produce", "doubles", "--key", "rate", "0.1"]);
+    assert_eq!(admin::committed_pairs(&system, "doubles")[4].1, 0.1_f64.to_be_bytes());
+    assert_eq!(system.tail("doubles")[0]["value"], 1.5);
     // The click would also be a valid like, so only its header has its type.
     for reaction in [r#"{"Like":{"id":1}}"#, r#"{"Click":{"id":2,"ratio":1.5,"class":"in","referrer":null}}"#] {
         system.run(&["topic", "produce", "reactions", reaction]);
     }
     let (versions, extreme) = (versions::register(&system), poison::extreme(&system));
     let mut poison = poison::malformed(&system);
+    poison.push(double(vec![0; 4]));
     system.write(&poison);
     system.write(&extreme);
     system.write(&versions.iter().map(|version| version.record.clone()).collect::<Vec<_>>());
     poison.extend(versions.iter().filter(|version| version.expected.is_none()).map(|version| version.record.clone()));
 
-    let topics = || WRITTEN.iter().map(|(topic, _)| *topic).chain(["letters", "reactions", "profiles"]);
+    let topics = || WRITTEN.iter().map(|(topic, _)| *topic).chain(["letters", "reactions", "profiles", "doubles"]);
     for (language, copier) in LANGUAGES.map(|language| (language, system.start(language, "copier", &[]))) {
         for topic in topics() {
             poll::until(&format!("{language} has read `{topic}`"), 90, || {
@@ -88,6 +96,32 @@ pub(crate) fn every_language_reads_what_every_language_writes_on_apache_kafka() 
         let mut errors = system.dead_letters(language).into_iter().map(|letter| header(&letter, "topology-error"));
         let expected = "the header `ce_type` is missing, but must be one of `page.liked`, `page.clicked`";
         assert!(errors.any(|error| error.contains(expected)), "{language}");
+    }
+    check_shared_dead_letters(&system);
+}
+
+/// The copiers share a declared topic, and each has a queue of its own in it.
+fn check_shared_dead_letters(system: &System) {
+    let stock: BaseProducer = admin::client(system, &[]);
+    let written = admin::committed_messages(system, "failures");
+    for key in written.iter().filter_map(|letter| letter.key()).collect::<BTreeSet<_>>() {
+        stock.send(BaseRecord::to("failures").key(key).payload("of another framework")).expect("the queue has room");
+    }
+    stock.flush(Duration::from_secs(30)).expect("the records are written");
+    let all = admin::committed_messages(system, "failures");
+    let keyed = all.iter().filter_map(|record| Some((record.key().filter(|key| !key.is_empty())?, record.partition())));
+    let places: BTreeSet<_> = keyed.collect();
+    assert_eq!(places.iter().map(|(key, _)| key).collect::<BTreeSet<_>>().len(), places.len(), "keys have moved");
+
+    system.run(&["dlq", "replay", "python-copier"]);
+    assert_eq!(
+        admin::committed_messages(system, "corpus-python-copier-retry").len(),
+        system.dead_letters("python").len()
+    );
+    for language in LANGUAGES {
+        let listed = system.json(&["dlq", "list", &format!("{language}-copier")]);
+        assert_eq!(listed.len(), system.dead_letters(language).len(), "{language}");
+        assert!(listed.iter().all(|letter| letter["replayed"] == (language == "python")), "{listed:?}");
     }
 }
 

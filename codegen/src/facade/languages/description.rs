@@ -128,7 +128,7 @@ fn binding(binding: model::Binding<'_>) -> Binding<'_> {
 fn codec(codec: model::Codec) -> Codec {
     match codec {
         model::Codec::Nothing => Codec::Nothing,
-        model::Codec::Bytes => Codec::Bytes,
+        model::Codec::Bytes | model::Codec::Double => Codec::Bytes,
         model::Codec::String | model::Codec::Unframed { .. } => Codec::String,
         model::Codec::Int => Codec::Int,
         model::Codec::Long => Codec::Long,

@@ -103,10 +103,10 @@ fn transitive<'t>(topology: &'t Topology, direct: Vec<Link<'t>>) -> Vec<Referenc
     let mut seen = BTreeSet::new();
     let mut work: Vec<_> = direct.into_iter().rev().map(|link| (link, None)).collect();
     while let Some(((name, to), expanded)) = work.pop() {
-        let Some(file) = topology.files.get(&to.reference.file) else { continue };
         if let Some(refers_to) = expanded {
-            let text = to.schema.map_or_else(|| file.text.clone(), |id| topology.registered_text(id));
-            found.push(Reference { name, text, refers_to });
+            let text = to.schema.map(|id| topology.registered_text(id));
+            let text = text.or_else(|| topology.registered_file_text(to.reference.file));
+            found.extend(text.map(|text| Reference { name, text, refers_to }));
         } else if seen.insert(name) {
             let inner = links(topology, to.reference.file, &to.subject, to.prefix);
             work.push(((name, to), Some(names(&inner))));

@@ -13,6 +13,7 @@ pub(crate) fn is_typed(topology: &Topology, topic: &Topic) -> bool {
     topic.is_unframed(Side::Value)
         && (package.python.is_some()
             || topic.is_unframed(Side::Key)
+            || topic.has_double_values
             || topology.plain_message(topic).is_some()
             || package.java.is_some()
             || used.any(|it| topology[it.value].name.as_str() == topic.name.as_str()))

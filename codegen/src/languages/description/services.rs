@@ -43,6 +43,8 @@ pub struct Consuming<'t> {
     pub retry_topics: Vec<(String, Duration)>,
     /// Its dead-letter topic.
     pub dead_letters: Option<String>,
+    /// The same as an index into [`Description::topics`](super::Description::topics), if it is a declared topic.
+    pub declared_dead_letters: Option<usize>,
     /// The maximum number of records in a handler call, if the handler takes a list.
     pub batch: Option<NonZeroU32>,
     /// How long a batch that is not full waits for more records.
@@ -60,7 +62,7 @@ pub struct Consuming<'t> {
 impl<'t> Service<'t> {
     pub(super) fn new(topology: &'t Topology, service: &'t ir::Service) -> Self {
         let consumer = match &service.kind {
-            ServiceKind::Consumer(consumer) => Some(Consuming::new(topology, consumer)),
+            ServiceKind::Consumer(consumer) => Some(Consuming::new(topology, service, consumer)),
             ServiceKind::Producer(_) | ServiceKind::Processor(_) => None,
         };
         Self {
@@ -75,10 +77,10 @@ impl<'t> Service<'t> {
 }
 
 impl<'t> Consuming<'t> {
-    fn new(topology: &'t Topology, consumer: &'t ir::Consumer) -> Self {
+    fn new(topology: &'t Topology, service: &ir::Service, consumer: &'t ir::Consumer) -> Self {
         let reading = &consumer.reading;
         let (mut retry_topics, mut dead_letters) = (Vec::new(), None);
-        for (name, role) in reading.failure_names() {
+        for (name, role) in topology.failure_names(service) {
             match role {
                 FailureRole::Retry(delay) => retry_topics.push((name.to_string(), delay)),
                 FailureRole::DeadLetters => dead_letters = Some(name.to_string()),
@@ -92,6 +94,7 @@ impl<'t> Consuming<'t> {
             on_error: &reading.on_error,
             retry_topics,
             dead_letters,
+            declared_dead_letters: service.dead_letters().map(|topic| topic.value.index()),
             batch: consumer.batch,
             batch_wait: consumer.batch_wait,
             deadline: consumer.deadline,

@@ -78,6 +78,8 @@ pub enum Codec {
     Int,
     /// 64 bits, big endian.
     Long,
+    /// A floating-point number of 64 bits, big endian.
+    Double,
     /// JSON or Protobuf without a schema id.
     Unframed {
         /// An index into [`Description::schemas`](super::Description::schemas).
@@ -152,6 +154,7 @@ fn codec(topology: &Topology, topic: &Topic, side: Side, schemas: &[Schema<'_>])
         Payload::String => Codec::String,
         Payload::Int => Codec::Int,
         Payload::Long => Codec::Long,
+        Payload::Schema(_) if side == Side::Value && topic.has_double_values => Codec::Double,
         Payload::Schema(id) if topic.is_unframed(side) => {
             let is_typed = side == Side::Key || plain_json::is_typed(topology, topic);
             position(topology, id, schemas)

@@ -141,7 +141,9 @@ impl Generator<'_> {
         calls.extend(self.writes().map(|topic| format!("produces({})", topic.constant)));
         let retry_topics = consumer.retry_topics.iter();
         calls.extend(retry_topics.map(|(name, delay)| format!("retryTopic({}, {})", literal(name), duration(*delay))));
-        calls.extend(consumer.dead_letters.as_ref().map(|name| format!("deadLetters({})", literal(name))));
+        let declared = consumer.declared_dead_letters.map(|topic| self.topics[topic].constant.clone());
+        let dead_letters = declared.or_else(|| consumer.dead_letters.as_deref().map(literal));
+        calls.extend(dead_letters.map(|topic| format!("deadLetters({topic})")));
         calls.extend(consumer.batch_wait.map(|time| format!("batchWait({})", duration(time))));
         calls.extend(consumer.deadline.map(|time| format!("deadline({})", duration(time))));
         calls.extend(consumer.concurrency.map(|records| format!("concurrency({records})")));

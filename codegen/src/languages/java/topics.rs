@@ -84,6 +84,7 @@ impl<'d> Topics<'d> {
             Codec::String => return plain("String", "STRING"),
             Codec::Int => return plain("Integer", "INT"),
             Codec::Long => return plain("Long", "LONG"),
+            Codec::Double => return plain("Double", "DOUBLE"),
             Codec::Unframed { schema } => return self.unframed(model, *schema),
             Codec::Registered { alternatives, .. } => alternatives,
         };

@@ -81,6 +81,8 @@ fn constant(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> St
     arguments.extend(settings::declarations(service));
     arguments.extend(settings::of_other_services(topology, service));
     arguments.extend(service.consumer.iter().flat_map(policy));
+    let dead_letters = service.consumer.as_ref().and_then(|consumer| consumer.declared_dead_letters);
+    arguments.extend(dead_letters.map(|topic| format!("declared_dead_letters={}", topic_constant(names, topic))));
     let batch_wait = service.consumer.as_ref().and_then(|consumer| consumer.batch_wait);
     arguments.extend(batch_wait.map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };

@@ -57,6 +57,7 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
         Codec::Bytes => vec!["bytes".to_owned()],
         Codec::String => vec!["str".to_owned()],
         Codec::Int | Codec::Long => vec!["int".to_owned()],
+        Codec::Double => vec!["float".to_owned()],
         Codec::Unframed { schema } => vec![root_type(names, &names.description.schemas[*schema])],
         Codec::Registered { alternatives, .. } => {
             alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
@@ -85,6 +86,7 @@ fn format(names: &Names<'_>, codec: &Codec) -> String {
         Codec::String => string("string"),
         Codec::Int => string("int"),
         Codec::Long => string("long"),
+        Codec::Double => string("double"),
         Codec::Unframed { schema } => format!("_schemas.{}", names.schemas[*schema]),
         Codec::Registered { alternatives, .. } => {
             let pairs = alternatives

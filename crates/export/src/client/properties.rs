@@ -79,6 +79,10 @@ impl ClientSettings<'_> {
         }
         for topic in self.topics() {
             for side in [Side::Key, Side::Value].into_iter().filter(|side| topic.is_unframed(*side)) {
+                if side == Side::Value && topic.has_double_values {
+                    notes.push(format!("A value of {} is a double: 8 bytes, big endian.", topic.name));
+                    continue;
+                }
                 let is_message = side == Side::Value && self.topology.plain_message(topic).is_some();
                 let format = if is_message { "Protobuf" } else { "JSON" };
                 notes.push(format!("A {} of {} is plain {format}, without a schema id.", side.as_str(), topic.name));

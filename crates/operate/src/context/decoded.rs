@@ -74,13 +74,13 @@ impl Decoded {
     }
 }
 
-/// Gives a decoder the schemas of the topics of plain Protobuf, which no record names.
+/// Gives a decoder the schemas of the topics of plain Protobuf and of doubles, which no record names.
 pub(crate) fn declare_messages<S: Schemas>(topology: &ir::Topology, decoder: &mut Decoder<S>) {
     for topic in &topology.topics {
-        if let Some(ir::Schema { document, kind: ir::SchemaKind::Protobuf { message, .. }, .. }) =
-            topology.plain_message(topic)
-        {
-            decoder.declare_message(topic.name.as_str(), document, message);
+        let ir::Payload::Schema(id) = topic.value.value else { continue };
+        if topic.has_double_values || topology.plain_message(topic).is_some() {
+            let message = topology.record_name(id).unwrap_or_default();
+            decoder.declare_message(topic.name.as_str(), &topology[id].document, &message);
         }
     }
 }

@@ -68,7 +68,7 @@ impl Owner {
         self.service.as_deref().unwrap_or(self.group.as_str())
     }
 
-    /// The dead-letter topic of the group.
+    /// The dead-letter topic of the group, unless its service declares another one.
     pub fn dead_letter_topic(&self) -> String {
         format!("{}{}", self.group, FailureRole::DeadLetters.suffix())
     }
@@ -94,6 +94,14 @@ impl ClusterContext {
         let sinks = self.manifest().into_iter().flat_map(Topology::sinks);
         let sinks = sinks.map(|(sink, group)| Owner { service: Some(sink.name.to_string()), group });
         self.owners().into_iter().chain(sinks).collect()
+    }
+
+    /// The dead-letter topic of a group.
+    pub(crate) fn dead_letter_topic(&self, owner: &Owner) -> String {
+        let of_service = self.service_of(owner).and_then(Service::dead_letters);
+        let declared = of_service.or_else(|| self.sink_of(owner)?.dead_letters.as_ref());
+        let declared = self.manifest().zip(declared).map(|(topology, topic)| topology[topic.value].name.to_string());
+        declared.unwrap_or_else(|| owner.dead_letter_topic())
     }
 
     /// The sink connector that uses a group, if the manifest declares it.

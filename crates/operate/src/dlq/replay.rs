@@ -10,7 +10,7 @@ use records::dlq_headers::{DeadLetterHeaders, retry_record};
 use records::{Place, Record, Writer};
 use serde::Serialize;
 
-use super::{DeadLetterQueue, DlqFilter, needs_state};
+use super::{DeadLetterQueue, DlqFilter, needs_state, own_headers};
 use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::{interrupt, log};
@@ -116,7 +116,7 @@ impl DeadLetterQueue<'_> {
 
     /// Copies the matching dead letters, and returns how many were sent.
     async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
-        let Self { context, owner, queue, stateless_inputs, .. } = self;
+        let Self { context, owner, queue, stateless_inputs, sharer, .. } = self;
         let mut copier = Copier::new(log::read(&context.cluster, queue.ranges())?);
         let writer = Writer::connect(&context.cluster)?;
         let (retry_topic, before) = (owner.retry_topic(), queue.replayed.clone());
@@ -129,8 +129,10 @@ impl DeadLetterQueue<'_> {
             headers.filter(|headers| !needs_state(stateless_inputs.as_ref(), headers))?;
             (options.again || !is_replayed(&record.place)).then(|| retry_record(record, owner.name(), &retry_topic))
         };
+        // The records of others would otherwise fill the offset metadata with gaps.
+        let is_own = |record: &Record| sharer.is_none() || own_headers(*sharer, record).is_some();
         let mut sent = 0;
-        while let Some(batch) = copier.next(copy).await? {
+        while let Some(batch) = copier.next_among(is_own, copy).await? {
             let trackable = queue.room(&batch.originals)?;
             writer.write(&batch.copies[..trackable], |_| {}).await?;
             queue.remember(&batch.originals[..trackable])?;

@@ -53,13 +53,3 @@ pub(super) fn no_queue(topology: &Topology, sink: &Connector) -> Failure {
         None => Failure::usage(problem).help("name a topic under its `dead_letters`, and set `errors.tolerance: all`"),
     }
 }
-
-/// Whether the dead-letter topic of a sink is external, or has another writer in the manifest.
-pub(super) fn is_shared(topology: &Topology, sink: &Connector) -> bool {
-    let of_connectors = topology.existing_connectors().flat_map(Connector::writes).map(|topic| topic.value);
-    let of_services = topology.services.iter().flat_map(|service| service.writes().map(|topic| topic.value));
-    sink.dead_letters.as_ref().is_some_and(|own| {
-        topology[own.value].external.is_some()
-            || of_connectors.chain(of_services).filter(|id| *id == own.value).count() > 1
-    })
-}

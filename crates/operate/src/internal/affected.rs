@@ -21,7 +21,7 @@ pub fn list(topology: &Topology, plan: &Plan) -> Affected {
     let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for service in &topology.services {
         let reads = service.reads().map(|topic| ("reads", topology[topic.value].name.to_string()));
-        let writes = service.writes().map(|topic| ("writes", topology[topic.value].name.to_string()));
+        let writes = service.writes_with_dead_letters().map(|topic| ("writes", topology[topic.value].name.to_string()));
         let internal = topology.flow_topics(service).into_iter().map(|topic| topic.name);
         let internal = internal.chain(topology.failure_topics(service).into_iter().map(|topic| topic.name));
         let uses = reads.chain(writes).chain(internal.map(|name| ("uses", name.to_string())));

@@ -36,9 +36,18 @@ pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&T
 fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus], report: &mut LagReport) {
     let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
     let dead_letters = FailureRole::DeadLetters.suffix();
+    let is_declared = |name: &str| {
+        let mut declared = topology
+            .into_iter()
+            .flat_map(|it| it.services.iter().filter_map(|service| Some(&it[service.dead_letters()?.value])));
+        declared.any(|topic| topic.name.as_str() == name)
+    };
     let is_replay = |status: &GroupStatus| {
         let topic = status.group.strip_suffix("-replay").filter(|topic| topic.ends_with(&dead_letters));
-        topic.is_some_and(|topic| status.members == 0 && status.partitions.iter().all(|found| found.topic == topic))
+        topic.is_some_and(|topic| {
+            status.members == 0
+                && status.partitions.iter().all(|found| found.topic == topic || is_declared(&found.topic))
+        })
     };
     let is_savepoint =
         |status: &GroupStatus| status.members == 0 && status.group.ends_with(codec::internal::savepoint::GROUP_SUFFIX);

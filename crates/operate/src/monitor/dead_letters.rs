@@ -77,8 +77,8 @@ impl DlqCounts {
                 Some((_, count)) => count,
                 None => runtime.block_on(QueueCount::read(&queue))?,
             };
-            let topic = queue.owner.dead_letter_topic();
-            count.is_whole &= !omissions.iter().any(|omission| omission.topic == topic && omission.may_hide_matches);
+            count.is_whole &=
+                !omissions.iter().any(|omission| omission.topic == queue.topic && omission.may_hide_matches);
             summaries.push(count.summary(&mut decoder, &queue)?);
             if let Some(version) = version.filter(|_| count.is_whole) {
                 self.0.insert(key, (version, count));

@@ -1,5 +1,7 @@
 //! Looks up which offsets a `read_committed` consumer cannot read, for the readers that use such a consumer.
 
+use std::collections::BTreeSet;
+
 use monitoring::messages::DlqQuery;
 use monitoring::omission::Omission;
 use monitoring::search::Isolation;
@@ -9,7 +11,7 @@ use records::Point;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::log::scan::{self as log_scan, Selection};
-use crate::operations::context::{ClusterContext, Owner};
+use crate::operations::context::ClusterContext;
 
 /// What cannot be read in the dead-letter topic of one service, or in those of all.
 ///
@@ -18,7 +20,7 @@ use crate::operations::context::{ClusterContext, Owner};
 pub fn unreadable_dead_letters(context: &ClusterContext, query: &DlqQuery) -> Result<Vec<Omission>, Failure> {
     let owners = if query.service.is_empty() { context.owners() } else { vec![context.owner(&query.service)?] };
     let mut selections = Vec::new();
-    for topic in owners.iter().map(Owner::dead_letter_topic) {
+    for topic in owners.iter().map(|owner| context.dead_letter_topic(owner)).collect::<BTreeSet<_>>() {
         let select = |number| Selection { id: (topic.clone(), number), start: Point::Earliest, end: i64::MAX };
         selections.extend(context.client.of(&topic)?.into_iter().flatten().map(select));
     }

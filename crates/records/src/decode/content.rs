@@ -73,6 +73,9 @@ impl<'a> Content<'a> {
 
     /// The bytes after the schema id.
     pub(crate) fn payload(self) -> &'a [u8] {
+        if let Some(double) = &self.reading.double {
+            return double;
+        }
         if self.reading.header_indexes.is_some() {
             return self.bytes.unwrap_or_default();
         }

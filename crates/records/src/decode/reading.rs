@@ -35,6 +35,8 @@ pub(crate) struct Reading {
     pub(super) cached_at: Option<usize>,
     /// If a header or the manifest names the schema, its message indexes. The bytes then have no prefix.
     pub(super) header_indexes: Option<Vec<u8>>,
+    /// The Avro encoding of a double, which is little endian.
+    pub(super) double: Option<[u8; 8]>,
     /// A Protobuf message, which can be validated only by decoding it.
     pub(crate) message: Option<protobuf::Message>,
     /// Why the bytes cannot be deserialized. The format is then binary, or text for malformed JSON.
@@ -78,6 +80,7 @@ impl Reading {
             schema: None,
             cached_at: None,
             header_indexes: None,
+            double: None,
             message: None,
             error: None,
         }
@@ -125,9 +128,16 @@ impl<S: Schemas> Decoder<S> {
         self.part_reading(record, types.value, Slot::Value(Some(types.topic)), bytes)
     }
 
-    /// The reading of a value without a schema id: the declared Protobuf message, or else JSON.
+    /// The reading of a value without a schema id: the declared Protobuf message, a double, or else JSON.
     pub(super) fn unframed_reading(&self, topic: &str, bytes: &[u8]) -> Reading {
         let Some((position, indexes)) = self.unframed_messages.get(topic) else { return Reading::unframed(bytes) };
+        if indexes.is_empty() {
+            let Ok(bytes) = bytes.try_into() else {
+                return Reading::failed(ValidationError::new(format!("a double takes 8 bytes, found {}", bytes.len())));
+            };
+            let double = u64::from_be_bytes(bytes).to_le_bytes();
+            return Reading { schema: None, double: Some(double), ..self.cached_reading(*position, &double) };
+        }
         let reading = self.cached_reading(*position, &[indexes, bytes].concat());
         Reading { schema: None, header_indexes: Some(indexes.clone()), ..reading }
     }

@@ -8,7 +8,7 @@ use prost_types::FileDescriptorProto;
 use super::print::Printer;
 use super::serialized::{self, Serialized};
 use super::spans::Spans;
-use super::{limits, load};
+use super::{limits, load, well_known};
 use crate::span::{Place, Span};
 use crate::{Finding, Source, Strictness};
 
@@ -71,6 +71,28 @@ impl Document {
     /// Confluent's normalized form, with fully qualified names, and with everything sorted whose order is irrelevant.
     pub fn normalized(&self) -> String {
         serialized::normalized(&self.file)
+    }
+
+    /// The text that a registry stores for a serializer, which sends the compiled descriptor: names are fully qualified,
+    /// and the order of fields is preserved.
+    pub fn compiled(&self) -> String {
+        serialized::compiled(&self.file)
+    }
+
+    /// The [compiled](Self::compiled) form of a direct or transitive import.
+    pub fn compiled_import(&self, name: &str) -> Option<String> {
+        self.file.parent_pool().get_file_by_name(name).as_ref().map(serialized::compiled)
+    }
+
+    /// The [compiled](Self::compiled) forms of the file and of all that it imports, which are equal for schemas that
+    /// differ only in notation. The well-known files are omitted, because some clients register copies of them.
+    pub fn resolved(&self) -> Vec<String> {
+        let imports = self.file.parent_pool().files().filter(|file| *file != self.file);
+        let imports = imports.filter(|file| well_known::names().all(|name| name != file.name()));
+        let mut texts: Vec<String> = imports.map(|file| serialized::compiled(&file)).collect();
+        texts.sort_unstable();
+        texts.push(self.compiled());
+        texts
     }
 
     /// Renders the format `ignore_extensions`, which omits custom options, or `serialized`, which is the

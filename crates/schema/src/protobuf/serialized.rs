@@ -42,6 +42,11 @@ pub(super) fn normalized(file: &FileDescriptor) -> String {
     print(file.file_descriptor_proto(), Some(&reflect(file)), true)
 }
 
+/// Prints a linked file as a registry prints the descriptor that a compiler has generated from it.
+pub(super) fn compiled(file: &FileDescriptor) -> String {
+    print(file.file_descriptor_proto(), Some(&reflect(file)), false)
+}
+
 fn print(descriptor: &FileDescriptorProto, linked: Option<&DynamicMessage>, normalized: bool) -> String {
     let syntax = descriptor.syntax.as_deref().unwrap_or("proto2");
     let is_proto2 = syntax == "proto2";

@@ -98,7 +98,9 @@ impl<'t> Declared<'t> {
             return Some(Compared { document, files });
         }
         let (references, files) = self.referenced(subject)?;
-        let source = Source { format: subject.format, text: subject.text.clone(), references };
+        // Findings point into the file, whose text may differ from the registered one.
+        let text = self.topology.files.get(&subject.file)?.text.clone();
+        let source = Source { format: subject.format, text, references };
         let document = Document::parse(&source, Strictness::Lenient).document?;
         Some(Compared { document: Arc::new(document), files: Cow::Owned(files) })
     }

@@ -236,7 +236,10 @@ pub(super) fn registration(
         // Registries parse Avro and JSON schemas, so formatting is irrelevant.
         let parsed =
             |text: String| serde_json::from_str::<serde_json::Value>(&text).map_or(text, |json| json.to_string());
-        let texts = references.chain([topology.registered_text(id).to_string()]).map(parsed).collect();
+        let texts = match &*schema.document {
+            schema::Document::Protobuf(file) => file.resolved(),
+            _ => references.chain([topology.registered_text(id).to_string()]).map(parsed).collect(),
+        };
         let settings = &schema.settings;
         (texts, settings.metadata.as_ref().map(|it| &it.value), settings.rules.as_ref().map(|it| &it.value))
     };

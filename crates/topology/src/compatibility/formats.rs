@@ -19,8 +19,11 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         if is_table_json(old, previous, side) && is_table_json(new, topic, side) {
             return None;
         }
-        let is_reframed = previous.is_unframed(side) != topic.is_unframed(side);
+        let is_double = |topic: &Topic| side == Side::Value && topic.has_double_values;
+        let is_reframed =
+            previous.is_unframed(side) != topic.is_unframed(side) || is_double(previous) != is_double(topic);
         let format: &str = match before {
+            Payload::Schema(_) if is_double(previous) && is_reframed => "double",
             Payload::String => "string",
             Payload::Int => "int",
             Payload::Long => "long",

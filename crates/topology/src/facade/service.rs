@@ -78,7 +78,7 @@ view! {
         pub concurrency: Option<NonZeroU32>,
     }
     converted {}
-    retained { batch_wait, assignor, inherited_headers }
+    retained { batch_wait, assignor, inherited_headers, dead_letters }
 }
 
 /// How a service is implemented.

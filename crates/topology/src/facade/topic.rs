@@ -59,7 +59,7 @@ view! {
         /// The number of replicas, which is 3 for the cluster's default; see [`Topology::known_replicas`].
         pub replication_factor: Spanned<NonZeroU32>,
     }
-    retained { unframed_keys, key_version, null_keys, headers, partitioner, compression }
+    retained { unframed_keys, has_double_values, key_version, null_keys, headers, partitioner, compression }
 }
 
 named!(Topic in topics);

@@ -5,7 +5,7 @@ use schema::compatibility::{Level, Policy};
 
 use super::environment::ONLY_IN;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
-use crate::internal::ir::{Mode, RuleKind, RuleMode};
+use crate::internal::ir::{Mode, ProtobufForm, RuleKind, RuleMode};
 
 const COMPATIBILITY: Key =
     key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's.");
@@ -93,5 +93,16 @@ pub(crate) const RULE: Shape = Shape {
         key("on_failure", Type::Text, "The action if the rule fails."),
         key("disabled", Type::Flag, "Whether the rule is skipped."),
     ],
+    later: &[],
+};
+
+pub(crate) const SCHEMA_DEFAULTS: Shape = Shape {
+    noun: "`defaults: schemas`",
+    keys: &[key(
+        "protobuf",
+        word::<ProtobufForm>(),
+        "Whether Protobuf files are registered as a serializer would, or as written. Default: `compiled`, or `source` in \
+         version 1.",
+    )],
     later: &[],
 };

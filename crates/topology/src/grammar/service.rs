@@ -150,6 +150,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         RESOURCES_KEY,
         KUBERNETES_KEY,
         ON_ERROR_KEY,
+        key("dead_letters", TOPIC, "A declared topic for its dead letters. Default: `<group>-dead-letters`."),
         INTERNAL_TOPICS_KEY,
         LANGUAGE,
         COMMAND,

@@ -2,6 +2,7 @@
 
 use super::environment::ONLY_IN;
 use super::internal::INTERNAL_TOPICS_KEY;
+use super::schema::SCHEMA_DEFAULTS;
 use super::service::SERVICE_DEFAULTS;
 use super::word::{Cleanup, Framing, PAYLOAD_WORDS};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
@@ -50,6 +51,7 @@ pub(crate) const DEFAULTS: Shape = Shape {
         TOPIC_DEFAULTS_KEY,
         INTERNAL_TOPICS_KEY,
         key("services", Type::Mapping(&SERVICE_DEFAULTS), "How generated services write records, in all environments."),
+        key("schemas", Type::Mapping(&SCHEMA_DEFAULTS), "How schemas are registered, in all environments."),
     ],
     ..ENVIRONMENT_DEFAULTS
 };
@@ -81,7 +83,11 @@ pub(crate) const TOPIC: Shape = Shape {
         key("was", Type::Text, "The topic's previous name. `apply` copies the records of that topic to this one."),
         key("key", PAYLOADS, "The key format: a schema, a list of schemas or a primitive format. Default: `none`."),
         KEY_VERSION,
-        key("value", PAYLOADS, "The value format: a schema, a list of schemas or a primitive format. Required."),
+        key(
+            "value",
+            PAYLOADS,
+            "The value format: a schema, a list of schemas, a primitive format or `double`. Required.",
+        ),
         key(
             "subject_name_strategy",
             Type::Either(&[STRATEGY, Type::Mapping(&STRATEGIES)]),

@@ -42,6 +42,7 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     COMPRESSION,
     INHERIT_HEADERS,
     UNKNOWN_FIELDS,
+    PROTOBUF_FORM,
 ];
 
 pub(crate) const COMPRESSION: ChangedDefault = ChangedDefault {
@@ -75,6 +76,14 @@ pub(crate) const UNKNOWN_FIELDS: ChangedDefault = ChangedDefault {
     affects: |topology| topology.processors().any(|(_, processor)| topology.routes_unknown_fields(processor)),
 };
 
+pub(crate) const PROTOBUF_FORM: ChangedDefault = ChangedDefault {
+    path: &["defaults", "schemas", "protobuf"],
+    since: ManifestVersion(2),
+    old: "source",
+    new: "compiled",
+    affects: has_protobuf,
+};
+
 impl ChangedDefault {
     pub(crate) fn value_in(&self, version: ManifestVersion) -> &'static str {
         if version < self.since { self.old } else { self.new }
@@ -82,6 +91,9 @@ impl ChangedDefault {
 }
 
 const fn denied_for_protobuf(path: &'static [&'static str]) -> ChangedDefault {
-    let affects = |topology: &Topology| topology.schemas.iter().any(|it| it.document.format() == Format::Protobuf);
-    ChangedDefault { path, since: ManifestVersion(2), old: "warn", new: "deny", affects }
+    ChangedDefault { path, since: ManifestVersion(2), old: "warn", new: "deny", affects: has_protobuf }
+}
+
+fn has_protobuf(topology: &Topology) -> bool {
+    topology.schemas.iter().any(|schema| schema.format() == Format::Protobuf)
 }

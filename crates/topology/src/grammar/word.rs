@@ -6,9 +6,9 @@ use schema::compatibility::{Level, Policy};
 use crate::diagnostic::Severity;
 use crate::internal::ir::{
     Action, Assignor, Compression, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind,
-    Language, Lateness, LintLevel, Medium, Mode, Partitioner, Required, RuleKind, RuleMode, SaslMechanism,
-    ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, TaintEffect, TestPartitions, Then,
-    UnknownFields,
+    Language, Lateness, LintLevel, Medium, Mode, Partitioner, ProtobufForm, Required, RuleKind, RuleMode,
+    SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, TaintEffect,
+    TestPartitions, Then, UnknownFields,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
@@ -123,6 +123,11 @@ impl Word for Assignor {
 impl Word for UnknownFields {
     const NOUN: &'static str = "a treatment of unknown fields";
     const WORDS: &'static [(&'static str, Self)] = &[("keep", Self::Keep), ("drop", Self::Drop)];
+}
+
+impl Word for ProtobufForm {
+    const NOUN: &'static str = "a form of Protobuf files";
+    const WORDS: &'static [(&'static str, Self)] = &[("compiled", Self::Compiled), ("source", Self::Source)];
 }
 
 impl Word for Cleanup {

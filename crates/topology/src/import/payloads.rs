@@ -96,7 +96,7 @@ impl<'a> Payloads<'a> {
     }
 
     fn topic(&mut self, (name, topic): (&'a str, &FoundTopic), sides: [Inferred<'a>; 2], sample: Option<&TopicSample>) {
-        let [mut keys, values] = sides;
+        let [mut keys, mut values] = sides;
         for ((subject, _), version) in &keys.types {
             if let Some((_, current)) = self.schemas.current(subject).filter(|(_, current)| current != version) {
                 keys.warnings.push(format!(
@@ -124,6 +124,10 @@ impl<'a> Payloads<'a> {
         fields.extend(codec.map(|codec| ("compression", Yaml::text(*codec))));
         fields.push(("value", self.payload(&values, topic.value.as_deref())));
         fields.extend(values.is_unframed.then(|| ("framing", Yaml::text("none"))));
+        let headers = sample.into_iter().flat_map(TopicSample::constant_headers);
+        let headers: Vec<_> = headers.map(|(name, text)| (name.to_owned(), Yaml::text(text))).collect();
+        fields.extend((!headers.is_empty()).then_some(("headers", Yaml::Map(headers))));
+        values.warnings.extend(sample.into_iter().flat_map(TopicSample::header_warnings));
         fields.extend(strategies(&keys, &values).map(|it| ("subject_name_strategy", it)));
         self.topics.insert(name, fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect());
 

@@ -17,6 +17,8 @@ pub struct TopicSample {
     pub values: SideSample,
     /// The codecs of their compressed batches. Some producers do not compress a small batch.
     pub codecs: BTreeSet<&'static str>,
+    /// For each of [`Self::TYPE_HEADERS`], whether the records with a value agree on it.
+    pub type_headers: [HeaderSample; 2],
     /// Whether the topic may have records that were not sampled.
     pub is_partial: bool,
     /// Why a partition could not be read.
@@ -42,6 +44,18 @@ pub struct SideSample {
     pub unreadable: Option<String>,
     /// The position and the format of a key that generated producers encode differently.
     pub noncanonical: Option<(String, Format)>,
+}
+
+/// The values of one header.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum HeaderSample {
+    /// No record has been seen.
+    #[default]
+    Unknown,
+    /// All records have this text, or all lack the header.
+    Constant(Option<String>),
+    /// The records differ.
+    Mixed,
 }
 
 /// Which partitioner the sampled keys follow.
@@ -70,7 +84,42 @@ pub struct WriterSchema {
     pub indexes: Vec<usize>,
 }
 
+impl HeaderSample {
+    /// Adds the header of a record.
+    pub fn add(&mut self, value: Option<&[u8]>) {
+        *self = match (&*self, value.map(str::from_utf8).transpose()) {
+            (Self::Unknown, Ok(text)) => Self::Constant(text.map(str::to_owned)),
+            (Self::Constant(known), Ok(text)) if known.as_deref() == text => return,
+            _ => Self::Mixed,
+        };
+    }
+}
+
 impl TopicSample {
+    /// The headers in which Spring Kafka and `CloudEvents` name the type of a value.
+    pub const TYPE_HEADERS: [&str; 2] = ["__TypeId__", "ce_type"];
+
+    /// The type headers that all values have, with their texts.
+    pub(super) fn constant_headers(&self) -> impl Iterator<Item = (&str, &str)> {
+        Self::TYPE_HEADERS.into_iter().zip(&self.type_headers).filter_map(|(name, sample)| match sample {
+            HeaderSample::Constant(text) => Some((name, text.as_deref()?)),
+            HeaderSample::Unknown | HeaderSample::Mixed => None,
+        })
+    }
+
+    pub(super) fn header_warnings(&self) -> impl Iterator<Item = String> {
+        Self::TYPE_HEADERS.into_iter().zip(&self.type_headers).filter_map(|(name, sample)| match sample {
+            HeaderSample::Mixed => Some(format!(
+                "its records differ in the header `{name}`; before a generated service writes it, declare a schema for \
+                 each type, and their texts under `headers`"
+            )),
+            HeaderSample::Constant(Some(_)) if self.is_partial => Some(format!(
+                "all sampled values have the same header `{name}`; add any rarer types to `value` and `headers`"
+            )),
+            HeaderSample::Constant(_) | HeaderSample::Unknown => None,
+        })
+    }
+
     pub(super) fn side(&self, side: Side) -> &SideSample {
         match side {
             Side::Key => &self.keys,

@@ -183,6 +183,9 @@ impl Topology {
     /// The subject for a schema that is used as the key or value of a topic. `None` if the topic's strategy needs a
     /// record name and the schema has none.
     pub fn subject_name(&self, topic: &Topic, side: Side, schema: SchemaId) -> Option<String> {
+        if side == Side::Value && topic.has_double_values {
+            return None;
+        }
         let record = || self.record_name(schema);
         let derived = match topic.strategy(side) {
             SubjectNameStrategy::Topic => format!("{}-{}", topic.name, side.as_str()),
@@ -257,6 +260,9 @@ impl Topology {
     /// A schema in the form in which it is registered.
     pub fn registered_text(&self, schema: SchemaId) -> Arc<str> {
         let schema = &self[schema];
+        if let Some(document) = self.compiled_document(schema) {
+            return document.compiled().into();
+        }
         match (&schema.kind, self.files.get(&schema.source)) {
             // Register an Avro schema with its types inlined, unless the manifest declares `references`, which keep the
             // types in separate subjects. IDL is always inlined as JSON, because a registry cannot parse IDL.

@@ -1,12 +1,13 @@
-//! The retry and dead-letter topics of a service. They are not declared, but `plan` creates them.
+//! The retry and dead-letter topics of a service. `plan` creates them, unless the dead-letter topic is declared.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
 
 use indexmap::IndexMap;
 
-use super::{InternalKind, Reading, Replicas, Service, Then, Topic, Topology};
+use super::{InternalKind, Reading, Replicas, Service, ServiceKind, Then, Topic, TopicId, Topology};
 use crate::name::TopicName;
+use crate::source::Spanned;
 
 /// Kafka's default for `max.message.bytes`.
 pub(super) const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;
@@ -42,11 +43,17 @@ pub enum FailureRole {
 }
 
 impl Topology {
-    /// The retry and dead-letter topics of a service.
+    /// The names of all retry topics of a service, followed by that of its dead-letter topic, which may be declared.
+    pub fn failure_names(&self, service: &Service) -> Vec<(TopicName, FailureRole)> {
+        let mut names = service.internal_failure_names();
+        names.extend(service.dead_letters().map(|topic| (self[topic.value].name.clone(), FailureRole::DeadLetters)));
+        names
+    }
+
+    /// The internal retry and dead-letter topics of a service.
     pub fn failure_topics(&self, service: &Service) -> Vec<FailureTopic> {
-        let Some(reading) = service.reading() else { return Vec::new() };
         let sources: Vec<&Topic> = service.reads_as_group().map(|topic| &self[topic.value]).collect();
-        let topics = reading.failure_names().into_iter().filter_map(|(name, role)| {
+        let topics = service.internal_failure_names().into_iter().filter_map(|(name, role)| {
             let widest = sources.iter().map(|topic| topic.partitions.value).max()?;
             let partitions = if role == FailureRole::DeadLetters { NonZeroU32::MIN } else { widest };
             let replication_factor = self.inherited_replicas(service.reads_as_group());
@@ -67,6 +74,26 @@ impl Topology {
         let dead_letters = self.internal_retention(service, InternalKind::DeadLetter).filter(|_| delay.is_zero());
         let limit = dead_letters.and_then(|retention| retention.value.parse().ok()).unwrap_or(u128::MAX);
         (DAY * 7 + delay).as_millis().min(limit).to_string()
+    }
+}
+
+impl Service {
+    /// Its dead-letter topic, if that is a declared topic.
+    pub fn dead_letters(&self) -> Option<&Spanned<TopicId>> {
+        let ServiceKind::Consumer(consumer) = &self.kind else { return None };
+        consumer.dead_letters.as_ref()
+    }
+
+    /// The topics that it writes, followed by its declared dead-letter topic.
+    pub fn writes_with_dead_letters(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
+        self.writes().chain(self.dead_letters())
+    }
+
+    /// The names of its retry and dead-letter topics that are not declared.
+    pub(crate) fn internal_failure_names(&self) -> Vec<(TopicName, FailureRole)> {
+        let mut names = self.reading().map(Reading::failure_names).unwrap_or_default();
+        names.retain(|(_, role)| *role != FailureRole::DeadLetters || self.dead_letters().is_none());
+        names
     }
 }
 

@@ -200,6 +200,8 @@ pub struct Consumer {
     pub assignor: Option<Assignor>,
     /// The headers that its output inherits, if declared; see [`Topology::inherited_headers`](super::Topology::inherited_headers).
     pub inherited_headers: Option<InheritedHeaders>,
+    /// The declared topic that it has in place of `<group>-dead-letters`.
+    pub dead_letters: Option<Spanned<TopicId>>,
 }
 
 /// The consumer settings of a service.

@@ -143,7 +143,7 @@ impl Topology {
     }
 
     /// Whether a stock client writes a topic. That is assumed if the manifest has no service that writes it.
-    pub(crate) fn has_stock_writer(&self, topic: TopicId) -> bool {
+    pub fn has_stock_writer(&self, topic: TopicId) -> bool {
         !self.has_generated_writer(topic) || self.writers_are_generated(topic).any(|is_generated| !is_generated)
     }
 

@@ -354,7 +354,7 @@ impl Checker<'_> {
 
 /// The topics that a service may write. An aggregate writes the commands that it receives over HTTP.
 fn written_topics(service: &Service) -> impl Iterator<Item = &Spanned<TopicId>> {
-    service.writes().chain(service.reads().next().filter(|_| service.is_aggregate()))
+    service.writes_with_dead_letters().chain(service.reads().next().filter(|_| service.is_aggregate()))
 }
 
 fn topics_and_services(topology: &Topology) -> impl Iterator<Item = Declaration> {

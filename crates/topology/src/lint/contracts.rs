@@ -263,6 +263,7 @@ impl Claims<'_, '_> {
         for (schema, location) in self.topology.named(topic, side) {
             match self.topology.subject_name(topic, side, schema) {
                 Some(subject) => self.claim(subject, schema, location),
+                None if side == Side::Value && topic.has_double_values => {}
                 None => self.findings.push(no_record_name(&self.topology[schema], location)),
             }
         }

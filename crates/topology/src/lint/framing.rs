@@ -70,8 +70,8 @@ fn declaration(topology: &Topology, topic: &Topic, side: Side) -> Option<Diagnos
             format!("add a header with a value for each schema: `headers: {{ type: {{ {} }} }}`", texts.join(", "));
         return Some(finding(message, (payload.location, "several schemas"), framing).help(help));
     }
-    let is_message = side == Side::Value && topology.plain_message(topic).is_some();
-    if !is_json(topology, payload.value) && !has_several && !is_message {
+    let is_binary = side == Side::Value && (topology.plain_message(topic).is_some() || topic.has_double_values);
+    if !is_json(topology, payload.value) && !has_several && !is_binary {
         let schema = if side == Side::Key { "JSON Schema" } else { "JSON Schema or Protobuf message" };
         let message = format!("`{setting}: none` does not apply to the {noun}s of topic `{name}`");
         return Some(

@@ -128,7 +128,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let is_intact = |declared: Location| !topology.damage.is_broken(declared, &["environments"]);
     for (id, service) in topology.services().filter(|(_, service)| is_intact(service.declared)) {
-        let (user, used) = ((service.noun(), service.name.as_str()), service.reads().chain(service.writes()));
+        let user = (service.noun(), service.name.as_str());
+        let used = service.reads().chain(service.writes_with_dead_letters());
         findings.extend(missing_for(topology, user, used, |namespace| namespace.absent_services.contains_key(&id)));
     }
     for (id, connector) in topology.connectors().filter(|(_, connector)| is_intact(connector.declared)) {

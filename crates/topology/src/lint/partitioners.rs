@@ -92,7 +92,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn command(topology: &Topology, service: &Service) -> Option<Diagnostic> {
     service.command().filter(|_| !service.has_generated_code())?;
-    let keyed = service.writes().map(|id| &topology[id.value]).filter(|topic| topic.key.value != Payload::Nothing);
+    let written = service.writes_with_dead_letters().map(|id| &topology[id.value]);
+    let keyed = written.filter(|topic| topic.key.value != Payload::Nothing);
     let placement = keyed.map(Placement::of).fold(Placement::default(), Placement::and);
     let topic = placement.crc32.filter(|_| placement.has_murmur2)?;
     Some(

@@ -203,7 +203,7 @@ fn shared_group(first: &Service, reader: &Reader<'_>) -> Diagnostic {
 
 /// Reports declared topics that have the name of one of the service's retry or dead-letter topics.
 fn taken_names(topics: &BTreeMap<&str, &Topic>, reader: &Reader<'_>) -> Vec<Diagnostic> {
-    let names = reader.reading.failure_names();
+    let names = reader.service.internal_failure_names();
     let taken = names.iter().filter_map(|(name, _)| topics.get(name.as_str()).copied());
     let finding = |topic: &Topic| {
         FAILURE_TOPIC

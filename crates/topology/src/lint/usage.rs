@@ -6,7 +6,7 @@ use schema::avro::{NamedKind, Type, TypeId};
 
 use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::internal::ir::{Connector, Operation, SchemaId, TopicId, Topology};
+use crate::internal::ir::{Connector, Operation, SchemaId, Service, TopicId, Topology};
 use crate::rule::Rule;
 use crate::source::FileId;
 
@@ -158,11 +158,13 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
 fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
+    let dead_letters = || topology.services.iter().filter_map(Service::dead_letters);
     let sourced: BTreeSet<TopicId> =
-        topology.connectors.iter().flat_map(Connector::writes).map(|it| it.value).collect();
+        topology.connectors.iter().flat_map(Connector::writes).chain(dead_letters()).map(|it| it.value).collect();
     // A dead-letter topic is read by an operator, and a helper topic needs no consumer.
     let sunk = topology.connectors.iter().flat_map(|connector| connector.reads().chain(&connector.dead_letters));
-    let sunk: BTreeSet<TopicId> = sunk.map(|topic| topic.value).chain(topology.all_source_helpers()).collect();
+    let sunk = sunk.chain(dead_letters()).map(|topic| topic.value);
+    let sunk: BTreeSet<TopicId> = sunk.chain(topology.all_source_helpers()).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
         // An external topic needs only a reader or a writer here, because its owner provides the other.

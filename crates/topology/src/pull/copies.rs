@@ -68,5 +68,9 @@ impl<'a> Copies<'a> {
 }
 
 fn is_same(local: &Document, registered: &Document) -> bool {
-    local.is_equivalent(registered) || local.normalized() == *registered.source().text
+    let is_other_notation = match (local, registered) {
+        (Document::Protobuf(local), Document::Protobuf(registered)) => local.compiled() == registered.compiled(),
+        _ => false,
+    };
+    is_other_notation || local.is_equivalent(registered) || local.normalized() == *registered.source().text
 }

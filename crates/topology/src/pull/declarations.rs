@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::Format;
 use schema::internal::CollectMap as _;
 
-use crate::grammar::word::Word as _;
+use crate::grammar::word::{PAYLOAD_WORDS, Word as _};
 use crate::internal::editor::Project;
 use crate::internal::editor::index::entry;
 use crate::internal::ir::{Schema, Side, Topic, Topology, subject_context};
@@ -218,6 +218,12 @@ impl ExternalTopic {
             Side::Key => &self.keys,
             Side::Value => &self.values,
         }
+    }
+
+    /// Those of them that are not built in.
+    pub(super) fn schemas(&self, side: Side) -> impl Iterator<Item = &String> {
+        let is_double = side == Side::Value && self.resolved.has_double_values;
+        self.types(side).iter().filter(move |name| !is_double && !PAYLOAD_WORDS.contains(&name.as_str()))
     }
 }
 

@@ -3,7 +3,6 @@
 use heck::ToKebabCase as _;
 
 use super::declarations::{Declarations, ExternalTopic, PullError};
-use crate::grammar::word::PAYLOAD_WORDS;
 use crate::internal::ir::{Side, SubjectNameStrategy, subject_context};
 
 /// The schemas that a project copies: those of topics, and then the external subjects.
@@ -37,9 +36,10 @@ pub(super) enum Selection {
 impl Declarations<'_> {
     /// Whether anything external has a schema, or may have one.
     pub fn needs_registry(&self) -> bool {
-        let is_schema = |name: &String| !PAYLOAD_WORDS.contains(&name.as_str());
+        let has_schema =
+            |topic: &ExternalTopic| [Side::Key, Side::Value].iter().any(|side| topic.schemas(*side).next().is_some());
         self.entries.values().any(|entry| entry.is_external)
-            || self.topics.iter().any(|it| it.values.is_empty() || it.keys.iter().chain(&it.values).any(is_schema))
+            || self.topics.iter().any(|it| it.values.is_empty() || has_schema(it))
     }
 
     /// Whether [`Targets::find`] needs the names of all subjects.
@@ -126,7 +126,7 @@ impl<'d> Targets<'d> {
             topic: Some((topic, side)),
             selection,
         };
-        for name in topic.types(side).iter().filter(|name| !PAYLOAD_WORDS.contains(&name.as_str())) {
+        for name in topic.schemas(side) {
             let record = match strategy {
                 SubjectNameStrategy::Topic => None,
                 _ => Some(self.record(name, (&stem, prefix), &records).ok_or_else(|| unknown_record(topic, side))?),

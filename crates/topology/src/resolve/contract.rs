@@ -14,6 +14,7 @@
 
 pub(super) mod file;
 mod draft;
+pub(super) mod double;
 mod settings;
 mod rules;
 mod subject;
@@ -77,9 +78,9 @@ impl Contracts<'_> {
     }
 }
 
-/// Reads `schemas` and the files that it names, and the schema files of tables.
+/// Reads `schemas` and the files that it names, and adds the schemas of tables and the built-in one that `topics` use.
 pub(super) fn resolve<'t>(
-    section: &Section<'t>,
+    (section, topics): (&Section<'t>, &Section<'t>),
     sources: &'t TableSources<'t>,
     project: &mut Project<'_>,
     findings: &mut Findings,
@@ -102,6 +103,9 @@ pub(super) fn resolve<'t>(
             positions.declare_at(implied.name.as_str(), implied.location, Some(drafts.len()));
             drafts.push(draft);
         }
+    }
+    if let Some(used) = double::first_use(topics).filter(|_| declared.place(double::NAME).is_none()) {
+        drafts.push(double::draft(used, &mut files));
     }
     let texts = references::link(&drafts, &positions, &mut files, findings);
     let avro = avro::parse(&drafts, &texts, findings);

@@ -11,9 +11,9 @@ use super::fields::{Field, Fields, name};
 use super::flow::{self, Scope};
 use super::presence::OnlyIn;
 use super::section::Roots;
-use super::service_defaults::inherited_headers;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
+use super::versioned_defaults::inherited_headers;
 use super::{hosting, implementation, internal, language, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
@@ -222,6 +222,7 @@ fn consumer<'t>(
     let deadline = fields.get("deadline").and_then(|field| deadline(&field, findings));
     let assignor = fields.get("assignor").and_then(|field| field.word(findings)).map(|assignor| assignor.value);
     let inherited_headers = fields.get("inherit_headers").and_then(|field| inherited_headers(&field, findings));
+    let dead_letters = fields.get("dead_letters").and_then(|field| scope.declared.find(&field, findings));
     let reading = reading(fields, scope.topology, name, findings);
     Some(ServiceKind::Consumer(Consumer {
         reading: reading?,
@@ -233,6 +234,7 @@ fn consumer<'t>(
         batch_wait,
         assignor,
         inherited_headers,
+        dead_letters,
     }))
 }
 

@@ -88,6 +88,7 @@ pub(super) fn resolve<'t>(
             implied.complete((&mut topic, &mut own), &fields, contracts);
         }
         own.key_version = key_version(&fields, &topic, findings);
+        super::contract::double::apply(&mut topic, &contracts.schemas, findings);
         topic.unframed_keys = match fields.get("key_framing") {
             Some(field) => unframed(&field, findings),
             None => implied.and_then(|implied| implied.unframed(topic.key.value, contracts)),
@@ -149,6 +150,7 @@ fn topic<'t>(
         value_strategy,
         unframed: fields.get("framing").and_then(|field| unframed(&field, findings)),
         unframed_keys: None,
+        has_double_values: false,
         key_version: None,
         null_keys: fields.get("null_keys").and_then(|field| field.flag(findings)?.then(|| field.key.location())),
         headers: headers::resolve(fields.get("headers"), findings),

@@ -94,12 +94,11 @@ class _Consumer:
         # The producer waits out an outage of any length, and the input of its records is in memory too.
         own = {"message.timeout.ms": 0, "queue.buffering.max.messages": 20_000}
         own |= tuning.pipelining(self._cluster.round_trip, config.overrides)
-        properties = (
-            config.producer(limits.values()) | config.compression(self._service.writes) | own | config.overrides
-        )
+        written = [*self._service.writes, *filter(None, [self._service.declared_dead_letters])]
+        properties = config.producer(limits.values()) | config.compression(written) | own | config.overrides
         effective = properties if process.loop is None else properties | UNLIMITED
         client = self._cluster.producer(effective)
-        crc32 = [it.name for it in self._worker.processor.outputs if it.topic.partitioner == "crc32"]
+        crc32 = [config.topic_prefix(it.name) + it.name for it in written if it.partitioner == "crc32"]
         if is_pipelined := tuning.is_pipelined(properties):
             client = GatedProducer(client, self._cluster.partitioners(client, limits, crc32, effective), effective)
         elif crc32:

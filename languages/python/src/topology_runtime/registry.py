@@ -53,6 +53,29 @@ class HttpRegistry:
         self._headers = {**headers, "Accept": f"{_MEDIA_TYPE}, application/json", "Content-Type": _MEDIA_TYPE}
 
     def look_up(self, subject: str, schema: Schema, prefix: str) -> int:
+        try:
+            return self._by_text(subject, schema, prefix)
+        except NotFoundError:
+            # Compilers and registries print one Protobuf file in different notations.
+            if schema.kind != "PROTOBUF" or (found := self._newest_identical(subject, schema)) is None:
+                raise
+            return found
+
+    def _newest_identical(self, subject: str, schema: Schema) -> int | None:
+        """The id of the newest version of `subject` that encodes records like `schema`."""
+        path = f"/subjects/{quote(subject, safe='')}/versions"
+        try:
+            versions = self._send(path, None)
+            for version in reversed(versions if isinstance(versions, list) else []):
+                body = self._request(f"{path}/{version}")
+                if encode_identically(schema, self._registered(body, subject)):
+                    return int(self._member(body, "id", int))
+        except RegistryError as error:
+            if not error.is_permanent:
+                raise
+        return None
+
+    def _by_text(self, subject: str, schema: Schema, prefix: str) -> int:
         resolved: dict[str, dict[str, Any]] = {}
 
         def find(subject: str, text: str, refers_to: Sequence[str]) -> dict[str, Any]:
@@ -72,15 +95,16 @@ class HttpRegistry:
 
     def writer_schema(self, schema_id: int, subjects: Sequence[str]) -> WriterSchema:
         guid = guid_of(schema_id)
-        body, subject = self._by_guid(guid) if guid else self._by_id(schema_id, subjects)
+        return self._registered(*(self._by_guid(guid) if guid else self._by_id(schema_id, subjects)))
+
+    def _registered(self, body: dict[str, Any], subject: str) -> WriterSchema:
         references = self._references(body, subject, set())
         return WriterSchema(body.get("schemaType") or "AVRO", self._member(body, "schema", str), references)
 
     def pinned_id(self, subject: str, version: int, schema: Schema, prefix: str) -> int:
         body = self._version_or_only(subject, version)
         schema_id: int = self._member(body, "id", int)
-        kind = body.get("schemaType") or "AVRO"
-        registered = WriterSchema(kind, self._member(body, "schema", str), self._references(body, subject, set()))
+        registered = self._registered(body, subject)
         # A registry can store the same schema in a notation that the comparison does not recognise.
         with suppress(NotFoundError):
             if encode_identically(schema, registered) or self.look_up(subject, schema, prefix) == schema_id:

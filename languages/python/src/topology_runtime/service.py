@@ -60,6 +60,8 @@ class ConsumerService(Service):
     retry_topics: Sequence[tuple[str, float]] = ()
     """By ascending delay. One without a delay has the dead letters that were replayed."""
     dead_letters: str | None = None
+    declared_dead_letters: Topic[Any, Any] | None = None
+    """The same topic, if it is declared. It then has a partitioner and a codec."""
     batch: int | None = None
     batch_wait: float | None = None
     """How long the first record of a batch waits for more."""

@@ -4,6 +4,7 @@ Keys and values with a schema have Confluent's wire format, unless they are decl
 Kafka's built-in serializers.
 """
 
+import struct
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -20,7 +21,7 @@ from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int6
 K = TypeVar("K")
 V = TypeVar("V")
 
-Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long"] | list[tuple[str, Schema]] | Schema
+Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long", "double"] | list[tuple[str, Schema]] | Schema
 """A built-in encoding, the allowed schemas with their subjects, or the schema of records without a schema id."""
 
 REGISTRATION_TIMEOUT = 5.0
@@ -340,6 +341,13 @@ def _number(size: int, check: Callable[[Any], int]) -> tuple[Callable[[Any], byt
     return lambda value: check(value).to_bytes(size, signed=True), read
 
 
+def _read_double(payload: bytes) -> float:
+    if len(payload) != 8:
+        raise ValueError(f"expected 8 bytes, found {len(payload)}")
+    return float(struct.unpack(">d", payload)[0])
+
+
+_real = instance_of(float, int)
 _bytes = instance_of(bytes, bytearray, memoryview)
 _BUILT_IN: dict[str, tuple[Callable[[Any], bytes | None], Callable[[bytes], Any]]] = {
     "nothing": (instance_of(type(None)), lambda _: None),
@@ -347,4 +355,5 @@ _BUILT_IN: dict[str, tuple[Callable[[Any], bytes | None], Callable[[bytes], Any]
     "string": (str.encode, bytes.decode),
     "int": _number(4, int32),
     "long": _number(8, int64),
+    "double": (lambda value: struct.pack(">d", _real(value)), _read_double),
 }

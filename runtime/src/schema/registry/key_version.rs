@@ -1,4 +1,4 @@
-//! Looks up the id of the version that keys are pinned to, and checks that the local schema can stand for it.
+//! Finds the versions that a local schema can stand for: the one that keys are pinned to, or one in another notation.
 
 use std::collections::HashSet;
 
@@ -20,7 +20,9 @@ impl Registry {
     ) -> Result<u32, RegistryError> {
         let Some(pinned) = pinned else { return self.look_up(subject, contract).await };
         let wanted = pinned.clone();
-        let (id, is_identical) = self.on_blocking_thread(move |this| this.compare_version(&wanted, contract)).await?;
+        let compare =
+            move |this: &Self| this.compare_version(this.version_or_only(&wanted)?, &wanted.subject, contract);
+        let (id, is_identical) = self.on_blocking_thread(compare).await?;
         if is_identical {
             return Ok(id);
         }
@@ -35,9 +37,21 @@ impl Registry {
         }
     }
 
-    /// The id of a version, and whether it encodes keys like `contract`.
-    fn compare_version(&self, pinned: &KeyVersion, contract: &Contract) -> Result<(u32, bool), RegistryError> {
-        let fetched = Fetched { body: self.version_or_only(pinned)?, subject: pinned.subject.clone() };
+    /// The id of the newest version of `subject` that encodes records like `contract`.
+    pub(super) fn newest_identical(&self, subject: &str, contract: &Contract) -> Result<Option<u32>, RegistryError> {
+        let path = format!("/subjects/{}/versions", encoded(subject));
+        for version in self.request(&path, None)?.as_array().into_iter().flatten().rev() {
+            let body = self.request(&format!("{path}/{version}"), None)?;
+            if let (id, true) = self.compare_version(body, subject, contract)? {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The id of a version, and whether it encodes records like `contract`.
+    fn compare_version(&self, body: Value, subject: &str, contract: &Contract) -> Result<(u32, bool), RegistryError> {
+        let fetched = Fetched { body, subject: subject.to_owned() };
         let mut references = Vec::new();
         self.references(&fetched, &mut HashSet::new(), &mut references)?;
         let body = fetched.body;

@@ -201,6 +201,11 @@ impl Batch<'_> {
                     add_placement(key, scan.partition.1, count, &mut sample.placement);
                 }
                 sample.codecs.extend(record.codec());
+                let type_headers = TopicSample::TYPE_HEADERS.into_iter().zip(&mut sample.type_headers);
+                for (name, seen) in type_headers.filter(|_| record.value().is_some()) {
+                    let last = record.headers().filter(|(key, _)| *key == name.as_bytes()).last();
+                    seen.add(last.and_then(|(_, value)| value));
+                }
                 scan.values += i64::from(record.value().is_some());
             }
             if scan.values < scan.max_values { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }

@@ -119,12 +119,14 @@ impl EncodingComparison<'_> {
     }
 
     fn new_key_version(&self, topic: &Topic, newest: Option<&PayloadOutline>) -> Option<EncodingChange> {
-        if topic.key_version().is_some() {
-            return None;
-        }
         self.subjects_of(topic, Side::Key).iter().find_map(|(_, subject)| {
             let (step, _) = self.registrations.get(subject.as_str())?;
             let latest = self.seen(subject).filter(|seen| seen.declared_version.is_none())?.latest.as_ref()?;
+            if topic.key_version().is_some() {
+                let (id, _) = self.topology.topics().find(|(_, other)| other.name == topic.name)?;
+                let cause = "the new version has another schema id, and only generated services obey `key_version`";
+                return self.topology.has_stock_writer(id).then(|| EncodingChange::new(cause));
+            }
             let id = newest.map_or(Some(latest.id), PayloadOutline::schema_id);
             let cause = "the new version has another schema id, which is part of every key".to_owned();
             Some(EncodingChange { cause, id, step: Some(*step) })
@@ -210,6 +212,7 @@ impl EncodingComparison<'_> {
             Payload::Schema(_) | Payload::OneOf(_) if !topic.is_unframed(side) => {
                 payload.schema_id().is_some() || payload.has_id_header
             }
+            _ if side == Side::Value && topic.has_double_values => payload.length == 8 && !is_text,
             // No Protobuf field has the number 0.
             _ if side == Side::Value && self.topology.plain_message(topic).is_some() => {
                 !payload.head.starts_with(&[0]) && !payload.has_id_header

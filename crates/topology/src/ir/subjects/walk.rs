@@ -215,7 +215,7 @@ impl<'t> Walk<'t> {
     fn text(&mut self, pending: &Pending<'t>) -> Option<Arc<str>> {
         Some(match pending.schema {
             Some(schema) => self.texts.entry(schema).or_insert_with(|| self.topology.registered_text(schema)).clone(),
-            None => self.topology.files.get(&pending.file)?.text.clone(),
+            None => self.topology.registered_file_text(pending.file)?,
         })
     }
 

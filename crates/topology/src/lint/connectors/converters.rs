@@ -223,7 +223,7 @@ impl<'t> Converter<'t> {
             return Some(labelled(self.finding(&MISMATCH, &what, help)));
         };
         let name = short_name(class)?;
-        if name == "Json" && topic.is_unframed(self.side) && !self.is_plain_message(topic) {
+        if name == "Json" && topic.is_unframed(self.side) && !self.is_plain_message(topic) && !self.is_double(topic) {
             return self.json_settings(topic).map(labelled);
         }
         // `ByteArrayConverter` passes the bytes of a record on unchanged.
@@ -244,6 +244,7 @@ impl<'t> Converter<'t> {
             Payload::String => ("org.apache.kafka.connect.storage.StringConverter", &["Json"]),
             Payload::Int => ("org.apache.kafka.connect.converters.IntegerConverter", &[]),
             Payload::Long => ("org.apache.kafka.connect.converters.LongConverter", &[]),
+            _ if self.is_double(topic) => ("org.apache.kafka.connect.converters.DoubleConverter", &[]),
             _ if self.is_plain_message(topic) => ("org.apache.kafka.connect.converters.ByteArrayConverter", &[]),
             _ if topic.is_unframed(self.side) => (JSON, &["String"]),
             Payload::Schema(_) | Payload::OneOf(_) => {
@@ -255,6 +256,10 @@ impl<'t> Converter<'t> {
                 }
             }
         })
+    }
+
+    fn is_double(&self, topic: &Topic) -> bool {
+        self.side == Side::Value && topic.has_double_values
     }
 
     fn is_plain_message(&self, topic: &Topic) -> bool {

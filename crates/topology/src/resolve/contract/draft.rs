@@ -33,7 +33,12 @@ pub(super) struct Draft<'t> {
 }
 
 impl<'t> Draft<'t> {
-    fn new((key, name): (Spanned<&'t str>, SchemaName), file: Spanned<String>, source: FileId, format: Format) -> Self {
+    pub(super) fn new(
+        (key, name): (Spanned<&'t str>, SchemaName),
+        file: Spanned<String>,
+        source: FileId,
+        format: Format,
+    ) -> Self {
         Self {
             key,
             name,

@@ -6,7 +6,7 @@ use syn::ext::IdentExt as _;
 use syn::punctuated::Punctuated;
 use syn::{Expr, Ident, Token};
 
-use super::super::contract::Contracts;
+use super::super::contract::{Contracts, double};
 use super::super::fields::{Field, Fields, either};
 use super::super::time::{self, duration};
 use super::super::unit;
@@ -49,6 +49,10 @@ pub(super) fn resolve<'t>(
     let members: Vec<String> = members.iter().map(|member| member.value.text().replace('-', "_")).collect();
     let outcome = |field: &Field<'t>, findings: &mut Findings| outcome(field, &members, findings);
     let results = match operation.value.kind() {
+        Kind::Scalar(_) if into.as_ref().is_some_and(|into| double::is_double(into.value, &contracts.schemas)) => {
+            let field = Spanned::new("value".to_owned(), operation.location());
+            Results::Fields(vec![(field, outcome(operation, findings)?)])
+        }
         Kind::Scalar(_) => Results::Value(outcome(operation, findings)?),
         Kind::Mapping(_) => {
             Results::Fields(mapping::by_field(operation, into.as_ref()?, contracts, findings, outcome)?)

@@ -7,7 +7,7 @@ impl ::topology_codec::Event for crate::protobuf::parcels::v1::Parcel {
         ::topology_codec::Contract {
             format: ::topology_codec::SchemaFormat::Protobuf,
             name: "parcels.v1.Parcel",
-            text: "syntax = \"proto3\";\npackage parcels.v1;\n\n// The key of every topic: records of one parcel are in one partition.\nmessage Parcel {\n  string number = 1;\n}\n",
+            text: "syntax = \"proto3\";\npackage parcels.v1;\n\nmessage Parcel {\n  string number = 1;\n}\n",
             refers_to: &[],
             references: &[],
             indexes: &[0],
@@ -43,7 +43,7 @@ impl ::topology_codec::Event for crate::protobuf::parcels::v1::Dispatch {
         ::topology_codec::Contract {
             format: ::topology_codec::SchemaFormat::Protobuf,
             name: "parcels.v1.Dispatch",
-            text: "syntax = \"proto3\";\npackage parcels.v1;\n\nimport \"google/protobuf/timestamp.proto\";\nimport \"place.proto\";\n\n// A parcel is handed in.\nmessage Dispatch {\n  string customer = 1;\n  Place from = 2;\n  Place to = 3;\n  Speed speed = 4;\n  google.protobuf.Timestamp at = 5;\n  oneof contact {\n    string mail = 6;\n    string phone = 7;\n  }\n}\n\nenum Speed {\n  SPEED_UNSPECIFIED = 0;\n  SPEED_STANDARD = 1;\n  SPEED_EXPRESS = 2;\n}\n",
+            text: "syntax = \"proto3\";\npackage parcels.v1;\n\nimport \"google/protobuf/timestamp.proto\";\nimport \"place.proto\";\n\nmessage Dispatch {\n  string customer = 1;\n  .parcels.v1.Place from = 2;\n  .parcels.v1.Place to = 3;\n  .parcels.v1.Speed speed = 4;\n  .google.protobuf.Timestamp at = 5;\n\n  oneof contact {\n    string mail = 6;\n    string phone = 7;\n  }\n}\n\nenum Speed {\n  SPEED_UNSPECIFIED = 0;\n  SPEED_STANDARD = 1;\n  SPEED_EXPRESS = 2;\n}\n",
             refers_to: &["place.proto"],
             references: &[
                 ::topology_codec::Reference {
@@ -85,7 +85,7 @@ impl ::topology_codec::Event for crate::protobuf::parcels::v1::Claim {
         ::topology_codec::Contract {
             format: ::topology_codec::SchemaFormat::Protobuf,
             name: "parcels.v1.Claim",
-            text: "syntax = \"proto3\";\npackage parcels.v1;\n\nimport \"money.proto\";\n\n// Compensation for a lost parcel.\nmessage Claim {\n  enum State {\n    STATE_UNSPECIFIED = 0;\n    STATE_OPEN = 1;\n    STATE_PAID = 2;\n  }\n\n  string customer = 1;\n  Money amount = 2;\n  State state = 3;\n  oneof payout {\n    string account = 4;\n    bool voucher = 5;\n  }\n}\n",
+            text: "syntax = \"proto3\";\npackage parcels.v1;\n\nimport \"money.proto\";\n\nmessage Claim {\n  string customer = 1;\n  .parcels.v1.Money amount = 2;\n  .parcels.v1.Claim.State state = 3;\n\n  oneof payout {\n    string account = 4;\n    bool voucher = 5;\n  }\n\n  enum State {\n    STATE_UNSPECIFIED = 0;\n    STATE_OPEN = 1;\n    STATE_PAID = 2;\n  }\n}\n",
             refers_to: &["money.proto"],
             references: &[
                 ::topology_codec::Reference {

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use schema::compatibility::{Level, Policy};
-use schema::{Document, Referenced, Source, Strictness};
+use schema::{Document, Format, Referenced, Source, Strictness};
 use topology::internal::ir::{Metadata, RuleSet, subject_context};
 
 use super::{SubjectQuery, registered, request, typed};
 use crate::client::registry::Client;
 use crate::client::registry::wire::{Against, NewSchema, Refusal, SchemaReference, SchemaVersion, Verdict};
-use crate::resource::subject::model::{Earlier, EarlierReference, ObservedSubject};
+use crate::resource::subject::model::{DesiredSubject, Earlier, EarlierReference, ObservedSubject};
 
 /// The maximum number of direct and transitive references of one version.
 const MAX_REFERENCES: usize = 1000;
@@ -41,7 +41,8 @@ impl Client {
         Ok(())
     }
 
-    /// The version that matches the declared schema, by the registry's definition of equality.
+    /// The version that matches the declared schema, by the registry's definition of equality or, for Protobuf, in
+    /// resolved form.
     pub(super) fn declared_version(
         &self,
         query: &SubjectQuery,
@@ -49,10 +50,7 @@ impl Client {
     ) -> Result<Option<u32>, Refusal> {
         let wanted = &query.wanted;
         let Some(references) = &query.references else { return Ok(None) };
-        let matches = |declared: bool, stored: bool| !declared || stored;
-        let has_same_contract =
-            matches(wanted.metadata.is_some(), typed::<Metadata>(latest.metadata.as_ref()) == wanted.metadata)
-                && matches(wanted.rules.is_some(), typed::<RuleSet>(latest.rule_set.as_ref()) == wanted.rules);
+        let has_same_contract = has_contract(latest, wanted);
         if has_same_contract && latest.schema == wanted.schema && latest.references == *references {
             return Ok(Some(latest.version));
         }
@@ -60,6 +58,10 @@ impl Client {
         let found = self.look_up(query.subject.as_str(), &request, wanted.normalize.unwrap_or(false))?;
         if let Some(found) = found {
             return Ok(Some(found.version));
+        }
+        // With `normalize`, every client finds only the normalized text.
+        if wanted.format == Format::Protobuf && wanted.normalize != Some(true) {
+            return self.in_other_notation(query, references, latest);
         }
         // A lookup by schema alone misses a version with metadata, although a registration would return that version.
         let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
@@ -71,6 +73,35 @@ impl Client {
             };
             let is_same = canonical(&latest.schema).is_some_and(|stored| canonical(&wanted.schema) == Some(stored));
             return Ok(is_same.then_some(latest.version));
+        }
+        Ok(None)
+    }
+
+    /// The newest version that differs from a declared Protobuf schema only in notation.
+    fn in_other_notation(
+        &self,
+        SubjectQuery { subject, wanted, .. }: &SubjectQuery,
+        references: &[SchemaReference],
+        latest: &SchemaVersion,
+    ) -> Result<Option<u32>, Refusal> {
+        let resolved = |version: &SchemaVersion| -> Result<_, Refusal> {
+            let references = self.referenced(&self.qualified_references(version))?;
+            let source = Source { format: Format::Protobuf, text: version.schema.as_str().into(), references };
+            let Some(Document::Protobuf(file)) = Document::parse(&source, Strictness::Lenient).document else {
+                return Ok(None);
+            };
+            Ok(Some(file.resolved()))
+        };
+        let declared =
+            SchemaVersion { schema: wanted.schema.clone(), references: references.to_vec(), ..latest.clone() };
+        let Some(declared) = resolved(&declared)? else { return Ok(None) };
+        for number in self.versions_up_to(subject.as_str(), latest.version)?.into_iter().rev() {
+            let Some(version) = self.version(subject.as_str(), number, false)? else { continue };
+            let refers_to = |to: &SchemaReference| version.references.iter().any(|own| own.subject == to.subject);
+            let is_comparable = version.format() == Some(Format::Protobuf) && references.iter().all(refers_to);
+            if is_comparable && has_contract(&version, wanted) && resolved(&version)?.as_ref() == Some(&declared) {
+                return Ok(Some(number));
+            }
         }
         Ok(None)
     }
@@ -184,4 +215,10 @@ impl Client {
         }
         Ok(found)
     }
+}
+
+/// Whether a version has the metadata and the rules that are declared.
+fn has_contract(version: &SchemaVersion, wanted: &DesiredSubject) -> bool {
+    (wanted.metadata.is_none() || typed::<Metadata>(version.metadata.as_ref()) == wanted.metadata)
+        && (wanted.rules.is_none() || typed::<RuleSet>(version.rule_set.as_ref()) == wanted.rules)
 }

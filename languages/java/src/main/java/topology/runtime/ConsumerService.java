@@ -49,6 +49,9 @@ public final class ConsumerService {
     String deadLetters;
 
     @Nullable
+    Topic<?, ?> declaredDeadLetters;
+
+    @Nullable
     Duration deadline;
 
     String assignor = ClientProperties.DEFAULT_ASSIGNOR;
@@ -104,6 +107,12 @@ public final class ConsumerService {
     public ConsumerService deadLetters(String topic) {
         deadLetters = topic;
         return this;
+    }
+
+    /** Sets a declared topic as the dead-letter topic, with its partitioner and its codec. */
+    public ConsumerService deadLetters(Topic<?, ?> topic) {
+        declaredDeadLetters = topic;
+        return deadLetters(topic.name());
     }
 
     /** Sets the time after which a handler is interrupted, and its attempt fails. */

@@ -30,6 +30,10 @@ public final class Format<T> {
     public static final Format<Long> LONG = plain(
             value -> ByteBuffer.allocate(Long.BYTES).putLong(value).array(),
             bytes -> sized(bytes, Long.BYTES).getLong());
+    /** A floating-point number of 64 bits, big endian. */
+    public static final Format<Double> DOUBLE = plain(
+            value -> ByteBuffer.allocate(Double.BYTES).putDouble(value).array(),
+            bytes -> sized(bytes, Double.BYTES).getDouble());
 
     /**
      * One of the schemas of a topic's keys or values.

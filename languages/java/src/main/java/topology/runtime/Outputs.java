@@ -2,6 +2,7 @@
 
 package topology.runtime;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
@@ -15,6 +16,7 @@ final class Outputs {
 
     private final Map<Topic<?, ?>, Typed<?, ?>> typed = new IdentityHashMap<>();
     private final Map<String, Outgoing.Destination> destinations = new LinkedHashMap<>();
+    private final List<Topic<?, ?>> declared = new ArrayList<>();
     private final Metrics metrics;
     private final Connection.Namespace namespace;
 
@@ -23,9 +25,13 @@ final class Outputs {
         this.namespace = namespace;
         for (Topic<?, ?> topic : topics) {
             TopicBinding<?, ?> binding = new TopicBinding<>(topic, namespace, registry);
-            Outgoing.Destination destination = add(binding.name(), topic.maxMessageBytes, topic.writing.isCrc32());
-            typed.put(topic, new Typed<>(binding, destination));
+            typed.put(topic, new Typed<>(binding, add(topic, topic.maxMessageBytes)));
         }
+    }
+
+    Outgoing.Destination add(Topic<?, ?> topic, int maxMessageBytes) {
+        declared.add(topic);
+        return add(namespace.topic(topic.name()), maxMessageBytes, topic.writing.isCrc32());
     }
 
     Outgoing.Destination add(String name, int maxMessageBytes) {
@@ -58,7 +64,7 @@ final class Outputs {
 
     /** A new map with the partitioner and the codec of the declared topics. */
     Map<String, Object> producerProperties() {
-        return ClientProperties.writing(typed.keySet(), namespace);
+        return ClientProperties.writing(declared, namespace);
     }
 
     void lookUp(Waiter waiter) {

@@ -52,7 +52,11 @@ final class Pipeline {
                 + service.subscriptions.stream()
                         .map(it -> it.topic().maxMessageBytes)
                         .reduce(Topic.DEFAULT_MAX_MESSAGE_BYTES, Math::max);
-        deadLetters = service.deadLetters == null ? null : outputs.add(namespace.topic(service.deadLetters), limit);
+        if (service.declaredDeadLetters != null) {
+            deadLetters = outputs.add(service.declaredDeadLetters, limit);
+        } else {
+            deadLetters = service.deadLetters == null ? null : outputs.add(namespace.topic(service.deadLetters), limit);
+        }
         Outgoing.Destination next = null;
         List<String> retryTopics = new ArrayList<>(service.retryTopics.keySet());
         Collections.reverse(retryTopics);

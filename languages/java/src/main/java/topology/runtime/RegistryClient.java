@@ -61,14 +61,13 @@ final class RegistryClient implements Registry {
 
     @Override
     public int idOf(String subject, Contract contract, String prefix) {
-        Map<String, Integer> versions = new HashMap<>();
         try {
-            for (Contract.Source reference : contract.references()) {
-                ReferenceName name = ReferenceName.parse(reference.name(), prefix);
-                JsonNode found = lookUp(name.subject(), query(contract, reference, versions, prefix));
-                versions.put(reference.name(), number(found, "version"));
-            }
-            return number(lookUp(subject, query(contract, contract.source(), versions, prefix)), "id");
+            // Compilers and registries print one Protobuf file in different notations.
+            return ifFound(() -> byText(subject, contract, prefix))
+                    .or(() -> contract.kind() == Contract.Kind.PROTOBUF
+                            ? newestIdentical(subject, contract)
+                            : Optional.empty())
+                    .orElseThrow(() -> new RegistryException(Reason.NOT_FOUND, subject));
         } catch (RegistryException e) {
             throw new RegistryException(
                     e.reason(),
@@ -82,6 +81,29 @@ final class RegistryClient implements Registry {
         }
     }
 
+    private int byText(String subject, Contract contract, String prefix) {
+        Map<String, Integer> versions = new HashMap<>();
+        for (Contract.Source reference : contract.references()) {
+            ReferenceName name = ReferenceName.parse(reference.name(), prefix);
+            JsonNode found = lookUp(name.subject(), query(contract, reference, versions, prefix));
+            versions.put(reference.name(), number(found, "version"));
+        }
+        return number(lookUp(subject, query(contract, contract.source(), versions, prefix)), "id");
+    }
+
+    /** The id of the newest version of a subject that encodes records like the contract. */
+    private Optional<Integer> newestIdentical(String subject, Contract contract) {
+        String path = "/subjects/" + Http.encode(subject) + "/versions";
+        JsonNode versions = request(path, null);
+        for (int index = versions.size() - 1; index >= 0; index--) {
+            JsonNode body = request(path + "/" + versions.path(index).asInt(), null);
+            if (KeyEncoding.isIdentical(contract, registered(body, subject))) {
+                return Optional.of(number(body, "id"));
+            }
+        }
+        return Optional.empty();
+    }
+
     @Override
     public Writer schema(int id, List<String> subjects) {
         UUID guid = IdHeader.guidOf(id);
@@ -91,6 +113,10 @@ final class RegistryClient implements Registry {
             JsonNode ids = request(GUIDS + guid + "/ids", null);
             subject = ":" + ids.path(0).path("context").asText() + ":";
         }
+        return registered(body, subject);
+    }
+
+    private Writer registered(JsonNode body, String subject) {
         List<String> references = new ArrayList<>();
         addReferences(body, subject, new HashSet<>(), references);
         return new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
@@ -100,11 +126,8 @@ final class RegistryClient implements Registry {
     public int pinnedId(String subject, int version, Contract contract, String prefix) {
         JsonNode body = versionOrOnly(subject, version);
         int id = number(body, "id");
-        List<String> references = new ArrayList<>();
-        addReferences(body, subject, new HashSet<>(), references);
-        Writer registered = new Writer(body.path("schemaType").asText("AVRO"), text(body), references);
         // A registry can store the same schema in a notation that the comparison does not recognise.
-        if (KeyEncoding.isIdentical(contract, registered)
+        if (KeyEncoding.isIdentical(contract, registered(body, subject))
                 || ifFound(() -> idOf(subject, contract, prefix)).equals(Optional.of(id))) {
             return id;
         }

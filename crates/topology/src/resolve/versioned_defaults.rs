@@ -1,15 +1,16 @@
-//! Resolves `defaults.services`, whose built-in values depend on the version of the manifest.
+//! Resolves `defaults.services` and `defaults.schemas`, whose built-in values depend on the version of the manifest.
 
 use super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::schema::SCHEMA_DEFAULTS;
 use crate::grammar::service::SERVICE_DEFAULTS;
-use crate::grammar::version::{COMPRESSION, INHERIT_HEADERS, ManifestVersion, UNKNOWN_FIELDS};
+use crate::grammar::version::{COMPRESSION, INHERIT_HEADERS, ManifestVersion, PROTOBUF_FORM, UNKNOWN_FIELDS};
 use crate::grammar::word::value_of;
-use crate::internal::ir::{InheritedHeaders, ServiceDefaults};
+use crate::internal::ir::{InheritedHeaders, ProtobufForm, ServiceDefaults};
 use crate::syntax::Kind;
 
-pub(super) fn resolve(
+pub(super) fn services(
     defaults: Option<&Fields<'_>>,
     version: ManifestVersion,
     findings: &mut Findings,
@@ -28,6 +29,17 @@ pub(super) fn resolve(
         compression: compression.expect("the default is a codec"),
         inherited_headers: headers.expect("the default is `all` or `trace`"),
     }
+}
+
+pub(super) fn protobuf_form(
+    defaults: Option<&Fields<'_>>,
+    version: ManifestVersion,
+    findings: &mut Findings,
+) -> ProtobufForm {
+    let field = defaults.and_then(|defaults| defaults.get("schemas"));
+    let fields = field.and_then(|field| Fields::read(&SCHEMA_DEFAULTS, None, field.key, field.value, findings));
+    let declared = fields.and_then(|fields| fields.get("protobuf")?.word(findings)).map(|form| form.value);
+    declared.or_else(|| value_of(PROTOBUF_FORM.value_in(version))).expect("the default is `compiled` or `source`")
 }
 
 /// Reads `inherit_headers`, of a consumer or of the defaults.
