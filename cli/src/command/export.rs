@@ -180,7 +180,8 @@ fn console_dockerfile(
     topology: &Topology,
     image: Option<&ImagePattern>,
 ) -> Result<(File, dockerfile::BuildContext), Failure> {
-    let sources: Vec<&str> = project.sources.iter().map(|(_, source)| source.path()).collect();
+    let sources = project.sources.iter().map(|(_, source)| source.path());
+    let sources: Vec<&str> = sources.filter(|path| *path != topology::internal::ir::DOUBLE_SCHEMA_PATH).collect();
     if let Some(path) = sources.iter().find(|path| Path::new(path).is_absolute()) {
         return Err(Failure::findings(format!(
             "the console's image cannot include `{path}`, because the path is absolute"

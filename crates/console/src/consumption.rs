@@ -59,9 +59,9 @@ impl<'a> Readers<'a> {
             for partitions in status.partitions.chunk_by(|one, other| one.topic == other.topic) {
                 let topic = partitions[0].topic.as_str();
                 // The group of dead-letter replays only stores which records were replayed.
-                if let Some(readers) =
-                    topics.get_mut(topic).filter(|_| status.group.strip_suffix("-replay") != Some(topic))
-                {
+                let queue = status.group.strip_suffix("-replay");
+                let is_replay = queue.is_some_and(|queue| queue == topic || queue.ends_with("-dead-letters"));
+                if let Some(readers) = topics.get_mut(topic).filter(|_| !is_replay) {
                     readers.insert(status.group.clone(), Some(status));
                 }
             }

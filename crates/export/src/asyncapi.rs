@@ -170,9 +170,13 @@ fn messages(topology: &Topology, topic: &Topic) -> Map<String, Value> {
         let message = json!({ "contentType": content, "payload": payload });
         return Map::from_iter([(name.to_owned(), described(topology, topic, message, json!({})))]);
     }
+    if topic.has_double_values {
+        let payload = json!({ "type": "number", "format": "double" });
+        let message = json!({ "contentType": "application/octet-stream", "payload": payload });
+        return Map::from_iter([("double".to_owned(), described(topology, topic, message, json!({})))]);
+    }
     let message = |id: SchemaId| {
         let content = match topology[id].kind {
-            _ if topic.has_double_values => "application/octet-stream",
             SchemaKind::Avro { .. } => "avro/binary",
             SchemaKind::Protobuf { .. } => "application/x-protobuf",
             SchemaKind::Json { .. } => "application/json",
@@ -247,8 +251,8 @@ fn reference(topology: &Topology, id: SchemaId) -> Value {
 
 /// The schemas that topics use, with their names.
 fn used_schemas(topology: &Topology) -> BTreeMap<SchemaId, String> {
-    let sides =
-        topology.existing_topics().flat_map(|topic| [topic.payload(Side::Key).value, topic.payload(Side::Value).value]);
+    let values = topology.existing_topics().filter(|topic| !topic.has_double_values).map(|topic| topic.value.value);
+    let sides = topology.existing_topics().map(|topic| topic.key.value).chain(values);
     sides.flat_map(|payload| topology.schemas_of(payload)).map(|id| (id, topology[id].name.to_string())).collect_map()
 }
 

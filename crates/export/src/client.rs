@@ -149,7 +149,7 @@ impl ClientSettings<'_> {
 
     /// The output topics with `partitioner: crc32`, if the settings are for a producer.
     fn crc32_outputs(&self) -> Vec<&str> {
-        let written = self.service.writes().filter(|_| self.has(Role::Producer));
+        let written = self.service.writes_with_dead_letters().filter(|_| self.has(Role::Producer));
         topic_names(self.topology, written.filter(|id| self.topology[id.value].partitioner() == Partitioner::Crc32))
     }
 
@@ -227,7 +227,7 @@ fn common<T: PartialEq>(mut values: impl Iterator<Item = T>) -> Option<T> {
 fn largest_record(topology: &Topology, service: &Service) -> Option<u32> {
     /// The default and the maximum of librdkafka's `message.max.bytes`.
     const CLIENT_LIMITS: (u32, u32) = (1_000_000, 1_000_000_000);
-    let limits = service.writes().filter_map(|id| topology[id.value].config.get("max.message.bytes"));
+    let limits = service.writes_with_dead_letters().filter_map(|id| topology[id.value].config.get("max.message.bytes"));
     let largest: u32 = limits.filter_map(|limit| limit.value.parse().ok()).max()?;
     (largest > CLIENT_LIMITS.0).then_some(largest.min(CLIENT_LIMITS.1))
 }

@@ -36,7 +36,7 @@ pub struct DeadLetterQueue<'c> {
     pub topic: String,
     sink: Option<&'c Connector>,
     /// The service, if its topic is declared, and so can have the dead letters of other services.
-    sharer: Option<&'c Service>,
+    sharer: Option<(&'c Topology, &'c Service)>,
     queue: dlq::DeadLetterQueue,
     /// For a stateful processor, the only topics whose dead letters can be replayed.
     stateless_inputs: Option<BTreeSet<String>>,
@@ -123,6 +123,7 @@ impl<'c> DeadLetterQueue<'c> {
         let progress = format!("{}-replay", owner.dead_letter_topic());
         let queue = dlq::DeadLetterQueue::open_as(&context.cluster, &progress, &topic, &owner.retry_topic())?;
         let sharer = context.service_of(&owner).filter(|service| service.dead_letters().is_some());
+        let sharer = context.manifest().zip(sharer);
         let stateless_inputs = context.stateless_inputs(&owner);
         Ok(queue.map(|queue| Self {
             context,
@@ -159,7 +160,9 @@ impl<'c> DeadLetterQueue<'c> {
 
     /// Deletes the dead letters permanently, except those that arrived after the queue was opened.
     pub fn purge(&self) -> Result<(), Failure> {
-        if self.context.manifest().is_some_and(|topology| is_shared(topology, &self.topic)) {
+        if self.context.manifest().is_some_and(|topology| is_shared(topology, &self.topic))
+            || interrupt::block_on(self.has_foreign_letters())?
+        {
             let refusal = format!("cannot purge `{}`: the topic may have the records of others", self.topic);
             let noun = if self.sink.is_some() { "sink" } else { "consumer" };
             return Err(Failure::usage(refusal)
@@ -167,6 +170,20 @@ impl<'c> DeadLetterQueue<'c> {
         }
         let ends = self.queue.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect_map();
         interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
+    }
+
+    /// Whether a declared topic has dead letters of another service, which the manifest may not know.
+    async fn has_foreign_letters(&self) -> Result<bool, Failure> {
+        if self.sharer.is_none() {
+            return Ok(false);
+        }
+        let mut reader = log::read(&self.context.cluster, self.queue.ranges())?;
+        while let Some(record) = reader.next().await? {
+            if DeadLetterHeaders::of(&record).is_some() && self.headers(&record).is_none() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Calls `each` with every matching record, in offset order within each partition.
@@ -259,14 +276,19 @@ impl<'c> DeadLetterQueue<'c> {
     }
 }
 
-/// The failure of a record, unless it names another service than the one that shares the topic.
-fn own_headers(sharer: Option<&Service>, record: &Record) -> Option<DeadLetterHeaders> {
-    let is_named = |service: &Service, name: &str| {
-        name.is_empty()
-            || name == service.name.as_str()
-            || service.was.as_ref().is_some_and(|was| name == was.value.as_str())
-    };
-    DeadLetterHeaders::of(record).filter(|headers| sharer.is_none_or(|service| is_named(service, &headers.service)))
+/// The failure of a record. On a shared topic, it must name the service and one of its inputs, because another project or
+/// environment can have a service of the same name.
+fn own_headers(sharer: Option<(&Topology, &Service)>, record: &Record) -> Option<DeadLetterHeaders> {
+    let headers = DeadLetterHeaders::of(record)?;
+    let Some((topology, service)) = sharer else { return Some(headers) };
+    let (name, origin) = (headers.service.as_str(), headers.origin.topic.as_str());
+    let is_named = name.is_empty()
+        || name == service.name.as_str()
+        || service.was.as_ref().is_some_and(|was| name == was.value.as_str());
+    let is_input = service.reads().map(|input| &topology[input.value]).any(|input| {
+        origin == input.name.as_str() || input.was.as_ref().is_some_and(|was| origin == was.value.as_str())
+    });
+    (is_named && is_input).then_some(headers)
 }
 
 /// Whether a declared dead-letter topic is external, or has several writers in the manifest.

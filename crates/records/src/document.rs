@@ -135,10 +135,14 @@ fn header_entry(header: &Header, content: Content<'_>) -> Value {
 }
 
 /// The bytes of the `key` or `value` of a record's JSON, for a topic without a type. `None` if the field itself is
-/// to be written: because it is text or has a schema, or because it was edited and no longer shows those bytes.
+/// to be written: because it has a schema, or because it was edited and no longer shows those bytes.
 #[doc(hidden)]
 pub fn original_bytes(record: &Value, name: &str) -> Option<Vec<u8>> {
     let (shown, lost) = (&record[name], &record["unreadable"][name]["bytes"]);
+    // A topic of bytes would take text for base64.
+    if [Format::Text, Format::UuidText].iter().any(|text| record[format!("{name}_format")] == text.name()) {
+        return shown.as_str().map(Vec::from);
+    }
     let bytes = BASE64.decode(record.get(format!("{name}_base64")).unwrap_or(lost).as_str()?).ok()?;
     let is_unedited = match shown {
         Value::Null => lost.is_string() && record.get(format!("{name}_format")).is_some(),
@@ -222,6 +226,11 @@ fn read_header_value(value: &Value) -> Result<Option<Vec<u8>>, ValidationError> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn text_that_is_also_base64_keeps_its_bytes() {
+        assert_eq!(original_bytes(&json!({ "key": "AAPL", "key_format": "text" }), "key"), Some(b"AAPL".to_vec()));
+    }
 
     #[test]
     fn repeated_null_and_binary_headers_round_trip() {

@@ -116,6 +116,7 @@ pub use language::Language;
 pub(crate) use language::Library;
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
+pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use lints::{Lint, LintLevel, Lints};
 pub use namespace::Namespace;
 pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
@@ -152,6 +153,9 @@ pub(crate) use version::Version;
 pub(crate) use wire::ServiceDefaults;
 pub use wire::{Assignor, Compression, InheritedHeaders, Partitioner};
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
+
+/// The path of the built-in schema `double`, which is not a file of the project.
+pub const DOUBLE_SCHEMA_PATH: &str = "/double.avsc";
 
 /// A whole event-driven system.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! Checks the declared topic that a consumer names under `dead_letters`.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::internal::ir::{Service, Then, Topology};
+use crate::internal::ir::{DEFAULT_MAX_MESSAGE_BYTES, Service, Then, Topic, Topology};
 use crate::rule::Rule;
 
 macro_rules! with_dead_letters {
@@ -42,9 +42,16 @@ fn unusable(topology: &Topology, service: &Service) -> Option<Diagnostic> {
         ("the consumer also reads this topic", "name another topic")
     } else if topic.tombstones {
         ("this topic is compacted", "name a topic with `cleanup: delete`")
+    } else if topic.external.is_none() && service.reads().any(|read| size_limit(&topology[read.value]) > size_limit(topic)) {
+        ("this topic would refuse large records of an input", "give it the `max.message.bytes` of that input, and 64 KiB more")
     } else {
         return None;
     };
     let message = format!("topic `{}` cannot be the dead-letter topic of `{}`", topic.name, service.name);
     Some(UNUSABLE.finding(message).label(named.location, label).help(help))
+}
+
+fn size_limit(topic: &Topic) -> u64 {
+    let declared = topic.config.get("max.message.bytes").and_then(|limit| limit.value.parse().ok());
+    declared.unwrap_or(DEFAULT_MAX_MESSAGE_BYTES)
 }

@@ -62,18 +62,25 @@ class HttpRegistry:
             return found
 
     def _newest_identical(self, subject: str, schema: Schema) -> int | None:
-        """The id of the newest version of `subject` that encodes records like `schema`."""
+        """The id of the newest version of `subject` that encodes records like `schema`.
+
+        The id of a key selects its partition, so a key subject must have only one such version.
+        """
+        found: list[int] = []
         path = f"/subjects/{quote(subject, safe='')}/versions"
         try:
             versions = self._send(path, None)
             for version in reversed(versions if isinstance(versions, list) else []):
                 body = self._request(f"{path}/{version}")
                 if encode_identically(schema, self._registered(body, subject)):
-                    return int(self._member(body, "id", int))
+                    found.append(int(self._member(body, "id", int)))
+                    if not subject.endswith("-key"):
+                        break
         except RegistryError as error:
             if not error.is_permanent:
                 raise
-        return None
+            return None
+        return found[0] if len(found) == 1 else None
 
     def _by_text(self, subject: str, schema: Schema, prefix: str) -> int:
         resolved: dict[str, dict[str, Any]] = {}

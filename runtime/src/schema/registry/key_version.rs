@@ -37,16 +37,21 @@ impl Registry {
         }
     }
 
-    /// The id of the newest version of `subject` that encodes records like `contract`.
+    /// The id of the newest version of `subject` that encodes records like `contract`. The id of a key selects its
+    /// partition, so a key subject must have only one such version.
     pub(super) fn newest_identical(&self, subject: &str, contract: &Contract) -> Result<Option<u32>, RegistryError> {
         let path = format!("/subjects/{}/versions", encoded(subject));
+        let mut found = None;
         for version in self.request(&path, None)?.as_array().into_iter().flatten().rev() {
             let body = self.request(&format!("{path}/{version}"), None)?;
-            if let (id, true) = self.compare_version(body, subject, contract)? {
-                return Ok(Some(id));
+            match self.compare_version(body, subject, contract)? {
+                (id, true) if !subject.ends_with("-key") => return Ok(Some(id)),
+                (_, true) if found.is_some() => return Ok(None),
+                (id, true) => found = Some(id),
+                (_, false) => {}
             }
         }
-        Ok(None)
+        Ok(found)
     }
 
     /// The id of a version, and whether it encodes records like `contract`.

@@ -142,7 +142,7 @@ impl EncodingComparison<'_> {
         };
         let mut candidates = self.subjects_of(topic, Side::Key);
         // The plan reports separately that a subject cannot be read.
-        candidates.retain(|(schema, subject)| self.gets_id(topic, (*schema, subject.as_str()), id).unwrap_or(true));
+        candidates.retain(|(_, subject)| self.gets_id(topic, subject.as_str(), id).unwrap_or(true));
         if candidates.is_empty() {
             let cause = format!("the newest key has schema id {id}, but new keys get another id");
             return Some(EncodingChange { cause, id: Some(id), step: None });
@@ -152,13 +152,13 @@ impl EncodingComparison<'_> {
     }
 
     /// Whether keys of this schema have this id after the plan; `None` if that is unknown.
-    fn gets_id(&self, topic: &Topic, (schema, subject): (SchemaId, &str), id: u32) -> Option<bool> {
+    fn gets_id(&self, topic: &Topic, subject: &str, id: u32) -> Option<bool> {
         if let Some(pinned) = self.pinned.get(&topic.name) {
             return Some(*pinned == id);
         }
         let Some(version) = self.seen(subject).and_then(|seen| seen.declared_version) else {
             let (_, registration) = self.registrations.get(subject)?;
-            return Some(self.reuses_id(schema, registration, id) == Some(true));
+            return Some(self.reuses_id(registration, id) == Some(true));
         };
         let latest = self.seen(subject)?.latest.as_ref()?;
         if version == latest.version || id == latest.id {
@@ -168,16 +168,19 @@ impl EncodingComparison<'_> {
     }
 
     /// A registry gives an identical schema the same id in every subject, as after a rename of the topic.
-    fn reuses_id(&self, schema: SchemaId, registration: &RegisterSchema, id: u32) -> Option<bool> {
+    fn reuses_id(&self, registration: &RegisterSchema, id: u32) -> Option<bool> {
         let client = self.client.as_ref()?;
         let existing = client.schema(id).ok()??;
         let contract = &registration.contract;
         let references = existing.references.iter().map(|to| (to.subject.as_str(), u32::try_from(to.version).ok()));
         let document = schemas::document(client, &existing).ok()?.ok()?;
+        let mut new = existing.clone();
+        new.schema.clone_from(&registration.schema);
+        let new = schemas::document(client, &new).ok()?.ok()?;
         let metadata = serde_json::from_value(existing.metadata.clone().unwrap_or_default()).ok();
         let rules = serde_json::from_value(existing.rule_set.clone().unwrap_or_default()).ok();
         Some(
-            document.is_equivalent(&self.topology[schema].document)
+            document.is_equivalent(&new)
                 && references.eq(contract.references.iter().map(|to| (to.subject.as_str(), to.version)))
                 && contract.metadata == metadata
                 && contract.rules == rules,

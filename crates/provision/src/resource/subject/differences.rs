@@ -37,7 +37,15 @@ struct Part {
 
 /// The differences in the order of the new schema, followed by the removed elements.
 pub(super) fn between(old: &Document, new: &Document) -> Vec<Difference> {
-    let texts = [old.canonical(), new.canonical()];
+    let texts = match (old, new) {
+        // Only one of two versions may have been registered in compiled form.
+        (Document::Protobuf(one), Document::Protobuf(other))
+            if (one.compiled() == old.canonical()) != (other.compiled() == new.canonical()) =>
+        {
+            [one.compiled(), other.compiled()]
+        }
+        _ => [old.canonical(), new.canonical()],
+    };
     if texts[0] == texts[1] {
         return Vec::new();
     }

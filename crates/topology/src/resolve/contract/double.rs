@@ -9,14 +9,12 @@ use super::draft::Draft;
 use super::file::Files;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::internal::ir::{Payload, Schema, Topic};
+use crate::internal::ir::{DOUBLE_SCHEMA_PATH, Payload, Schema, Topic};
 use crate::resolve::section::Section;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
 pub(super) const NAME: &str = "double";
-/// No path in a manifest can be absolute.
-const PATH: &str = "/double.avsc";
 
 /// The first place where a topic has this type.
 pub(in crate::resolve) fn first_use(topics: &Section<'_>) -> Option<Location> {
@@ -28,13 +26,13 @@ pub(in crate::resolve) fn first_use(topics: &Section<'_>) -> Option<Location> {
 }
 
 pub(super) fn draft(used: Location, files: &mut Files<'_, '_>) -> Draft<'static> {
-    let source = files.project.sources.add(PATH, "\"double\"");
+    let source = files.project.sources.add(DOUBLE_SCHEMA_PATH, "\"double\"");
     let name = NAME.parse().expect("it is a valid name");
-    Draft::new((Spanned::new(NAME, used), name), Spanned::new(PATH.to_owned(), used), source, Format::Avro)
+    Draft::new((Spanned::new(NAME, used), name), Spanned::new(DOUBLE_SCHEMA_PATH.to_owned(), used), source, Format::Avro)
 }
 
 pub(in crate::resolve) fn is_double(payload: Payload, schemas: &[Schema]) -> bool {
-    matches!(payload, Payload::Schema(id) if schemas[id.index()].file.value == PATH)
+    matches!(payload, Payload::Schema(id) if schemas[id.index()].file.value == DOUBLE_SCHEMA_PATH)
 }
 
 /// Gives a topic with such values their encoding, and reports such keys.

@@ -1,5 +1,6 @@
 //! Compares the schema of a subject, and checks whether a changed schema can be registered.
 
+use schema::Format;
 use schema::compatibility::{self, Direction, Failure, Level, Report};
 use topology::internal::ir::Mode;
 
@@ -39,12 +40,25 @@ pub(crate) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
         (Some(_), _) => {}
         (None, latest) => {
             let differences = differences(wanted, desired, registry, seen);
-            findings
-                .steps
-                .push(Step { differences, ..register(name, wanted, planned.as_ref().or(latest), (desired, registry)) });
+            let stored = as_stored_for_other_keys(name, desired, registry);
+            let step = register(name, stored.as_ref().unwrap_or(wanted), planned.as_ref().or(latest), (desired, registry));
+            findings.steps.push(Step { differences, ..step });
             findings.problems.extend(forbidden_by_mode(name, wanted, seen));
         }
     }
+}
+
+/// A Protobuf key schema in the notation that another key subject already has. Another notation would get another id,
+/// and equal keys of the two topics would be in different partitions.
+fn as_stored_for_other_keys(name: &Subject, desired: &Desired, registry: &ObservedRegistry) -> Option<DesiredSubject> {
+    let is_key = |name: &Subject| name.as_str().ends_with("-key");
+    let wanted = desired.subjects.get(name).filter(|wanted| wanted.format == Format::Protobuf && is_key(name))?;
+    let mut others = desired.subjects.iter().filter(|(other, it)| is_key(other) && it.schema == wanted.schema);
+    let stored = others.find_map(|(other, _)| {
+        let seen = registry.subjects.get(other)?;
+        seen.latest.as_ref().filter(|latest| seen.declared_version == Some(latest.version))
+    })?;
+    Some(DesiredSubject { schema: stored.schema.clone(), ..wanted.clone() })
 }
 
 /// The changes to the schema and to the versions that it references.

@@ -23,7 +23,8 @@ const STRUCTURE: [&str; 13] = [
 
 pub(super) fn parts(text: &str) -> Vec<Part> {
     let schema: Value = serde_json::from_str(text).unwrap_or_default();
-    let mut found = vec![Part::new("type", type_text(&schema))];
+    // No field can have this name.
+    let mut found = vec![Part::new("(type)", type_text(&schema))];
     collect("", &schema, &mut found);
     found
 }

@@ -91,17 +91,28 @@ final class RegistryClient implements Registry {
         return number(lookUp(subject, query(contract, contract.source(), versions, prefix)), "id");
     }
 
-    /** The id of the newest version of a subject that encodes records like the contract. */
+    /**
+     * The id of the newest version of a subject that encodes records like the contract. The id of a key selects its
+     * partition, so a key subject must have only one such version.
+     */
     private Optional<Integer> newestIdentical(String subject, Contract contract) {
         String path = "/subjects/" + Http.encode(subject) + "/versions";
         JsonNode versions = request(path, null);
+        Optional<Integer> found = Optional.empty();
         for (int index = versions.size() - 1; index >= 0; index--) {
             JsonNode body = request(path + "/" + versions.path(index).asInt(), null);
-            if (KeyEncoding.isIdentical(contract, registered(body, subject))) {
-                return Optional.of(number(body, "id"));
+            if (!KeyEncoding.isIdentical(contract, registered(body, subject))) {
+                continue;
+            }
+            if (found.isPresent()) {
+                return Optional.empty();
+            }
+            found = Optional.of(number(body, "id"));
+            if (!subject.endsWith("-key")) {
+                break;
             }
         }
-        return Optional.empty();
+        return found;
     }
 
     @Override
