@@ -72,6 +72,7 @@ pub(crate) use self::sources::ImportProjectArgs;
 pub(crate) use self::test::TestArgs;
 pub(crate) use self::topic::{
     ElectArgs, IsolationLevel, ProduceArgs, ReassignArgs, ReassignmentsArgs, TailArgs, TopicArgs, TopicCommand,
+    TopicDescribeArgs, TopicListArgs,
 };
 pub(crate) use self::transfer::{ExportArgs, ImportArgs, RegistryAddress};
 
@@ -85,13 +86,19 @@ pub(crate) struct Cli {
     pub(crate) global: Global,
     #[command(subcommand)]
     pub(crate) command: Command,
+    /// Whether the command has `--format json`.
+    #[arg(skip)]
+    pub(crate) prints_json: bool,
 }
 
 impl Cli {
     /// Parses the arguments of this process, and exits after printing help or a usage error.
     pub(crate) fn from_process() -> Self {
         let mut matches = groups::with_grouped_help(Self::command()).get_matches();
-        Self::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit())
+        let nested = std::iter::successors(Some(&matches), |matches| Some(matches.subcommand()?.1));
+        let mut formats = nested.filter_map(|matches| matches.try_get_raw("format").ok()?).flatten();
+        let prints_json = formats.any(|format| format == "json");
+        Self { prints_json, ..Self::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit()) }
     }
 }
 
@@ -110,7 +117,7 @@ pub(crate) struct Global {
     /// Print only findings, errors and results.
     #[arg(short, long, global = true, conflicts_with = "verbose", help_heading = "Global options")]
     pub(crate) quiet: bool,
-    /// Print more detail, including broker logs.
+    /// Print every finding and step in full, and the logs of brokers.
     #[arg(short, long, global = true, help_heading = "Global options")]
     pub(crate) verbose: bool,
 }
@@ -126,7 +133,7 @@ pub(crate) enum Color {
 pub(crate) enum Command {
     /// Create a project that is ready to run
     New(NewArgs),
-    /// Create a project from an existing cluster or from another tool's files
+    /// Create or extend a project from an existing cluster, or from another tool's files
     Import(ImportProjectArgs),
     /// Check the manifest and its schemas for errors
     #[command(visible_alias = "check")]
@@ -181,7 +188,7 @@ pub(crate) enum Command {
     Console(ConsoleArgs),
     /// Show the logs of services and other processes
     Logs(LogsArgs),
-    /// Consume and produce records, elect leaders and reassign partitions
+    /// List and describe topics, consume and produce records, and manage replicas
     Topic(TopicArgs),
     /// Show, reset, skip, export or import consumer group offsets
     Offsets(OffsetsArgs),
@@ -189,15 +196,17 @@ pub(crate) enum Command {
     Connectors(ConnectorsArgs),
     /// Reprocess records, or rebuild the state of a processor (backfill)
     Replay(ReplayArgs),
-    /// Inspect or reset the state of a stream processor
+    /// Inspect, query or reset the state of a stream processor
     Processors(ProcessorsArgs),
     /// Move a processor to its edited flow, and keep its state
     Migrate(MigrateArgs),
     /// Query the state stores of a running processor (interactive queries)
+    #[command(hide = true)]
     Query(QueryArgs),
     /// Show the events of an aggregate and its state after each one
+    #[command(hide = true)]
     History(HistoryArgs),
-    /// Send commands to event-sourced aggregates; verify or rebuild their state
+    /// Send commands to event-sourced aggregates; show, verify or rebuild their state
     Aggregates(AggregatesArgs),
     /// List, replay or purge the records in dead-letter queues
     Dlq(DlqArgs),
@@ -224,14 +233,17 @@ pub(crate) enum Command {
         shell: Shell,
     },
     /// Run the language server for editors, on stdin and stdout
+    #[command(hide = true)]
     Lsp {
         /// Has no effect. Some editors always pass it.
         #[arg(long, hide = true)]
         stdio: bool,
     },
     /// Print the JSON Schema of the manifest, for editors
+    #[command(hide = true)]
     ManifestSchema,
     /// Print the man page, or write man pages for all commands
+    #[command(hide = true)]
     Man {
         /// Directory to write the pages to. Default: print the page of `topology` to stdout.
         #[arg(value_name = "DIR")]
@@ -240,6 +252,9 @@ pub(crate) enum Command {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology new shop\n  \
+                        topology new shop --language python")]
 pub(crate) struct NewArgs {
     /// Directory to create. Its last component is the name of the topology (a-z, 0-9 and -).
     #[arg(value_name = "DIR")]
@@ -258,6 +273,10 @@ pub(crate) enum NewLanguage {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology lint\n  \
+                        topology lint --against origin/main     also check compatibility with a branch\n  \
+                        topology lint --format github           annotate a pull request")]
 pub(crate) struct LintArgs {
     /// Output format. `human` goes to stderr, the others to stdout.
     #[arg(long, value_enum, default_value_t = LintFormat::Human)]
@@ -356,6 +375,9 @@ impl Endpoints {
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent command-line flag")]
+#[command(after_help = "Examples:\n  \
+                        topology up\n  \
+                        topology up --detach --wait     in a script; `topology down` stops it")]
 pub(crate) struct UpArgs {
     /// Build the services with optimisations.
     #[arg(long)]

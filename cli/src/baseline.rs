@@ -7,13 +7,15 @@ use std::io;
 
 use operate::internal::git::{self, Revision};
 use topology::internal::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
+use topology::internal::ir::{NewerVersions, Topology};
 use topology::internal::load::{Loaded, ProjectFiles as _};
 use topology::internal::{check_without_levels, with_levels};
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, POLICY_VIOLATION, Severity};
 
 use crate::failure::Failure;
-use crate::project::Project;
+use crate::plural::counted;
+use crate::project::{OnDisk, Project};
 
 /// Compares the working tree with a revision, and adds the findings to the project's diagnostics.
 pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
@@ -76,11 +78,62 @@ pub(crate) fn compare(
     };
     let Comparison { findings, allowed } = compatibility::compare(new_topology, old_topology, promise, &mut old_file);
     found.extend(findings);
+    accept_revert(project, (revision, &files, sources), &mut found);
     let lock = files.read(codegen::internal::lock::PATH).unwrap_or_default();
     if codegen::internal::lock::predates_identities(&String::from_utf8_lossy(&lock)) {
         found.extend(leveled(edits_with_upgrade(new_topology, old_topology)));
     }
     Ok(Comparison { findings: found, allowed })
+}
+
+/// Turns incompatibilities into warnings if every changed schema file returns to its previous content. `apply` then
+/// deletes the newer version, so the registry does not refuse the change.
+fn accept_revert(
+    project: &Project,
+    (revision, files, sources): (&str, &Revision, &Sources),
+    findings: &mut [Diagnostic],
+) {
+    let deletes = |topology: &&Topology| topology.apply_defaults.newer_versions == NewerVersions::Delete;
+    let Some(topology) = project.topology.as_ref().filter(deletes) else { return };
+    let is_incompatibility = |finding: &Diagnostic| {
+        finding.severity == Severity::Error && schema::compatibility::rule(finding.code).next().is_some()
+    };
+    if !findings.iter().any(is_incompatibility) {
+        return;
+    }
+    let lines = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).replace('\r', "");
+    let paths = topology.files.keys().map(|file| sources.get(*file).path());
+    let current = paths.filter_map(|path| Some((path, lines(OnDisk(&project.root).read(path).ok()?))));
+    let mut changed = current.filter(|(path, text)| files.read(path).ok().map(lines).as_ref() != Some(text)).peekable();
+    let is_previous =
+        |(path, text): (&str, String)| git::previous_file(&project.root, revision, path).map(lines) == Some(text);
+    if changed.peek().is_some() && changed.all(is_previous) {
+        for finding in findings.iter_mut().filter(|finding| is_incompatibility(finding)) {
+            finding.severity = Severity::Warning;
+            finding.help =
+                Some("this reverts the schema; check that no unread record has the newer version".to_owned());
+        }
+    }
+}
+
+/// Removes the warnings and advice that a revision has too, and returns a sentence that counts them.
+pub(crate) fn omit_old_findings(project: &Project, revision: &str, findings: &mut Vec<Diagnostic>) -> Option<String> {
+    if findings.iter().all(|finding| finding.severity == Severity::Error) {
+        return None;
+    }
+    let (old, _) = find(project, revision).ok()??;
+    let mut known: BTreeMap<(&str, String), usize> = BTreeMap::new();
+    for finding in topology::internal::check(&old) {
+        *known.entry((finding.code, finding.message)).or_default() += 1;
+    }
+    let before = findings.len();
+    findings.retain(|finding| {
+        let count = known.get_mut(&(finding.code, finding.message.clone()));
+        let count = count.filter(|count| **count > 0 && finding.severity < Severity::Error);
+        count.map(|count| *count -= 1).is_none()
+    });
+    let omitted = counted(before - findings.len(), "finding");
+    (findings.len() < before).then(|| format!("Not shown: {omitted} that the revision has too; `--verbose` shows all."))
 }
 
 /// Loads the project at a revision. Fails if the revision has no manifest.

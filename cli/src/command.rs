@@ -34,8 +34,6 @@ pub(crate) mod connectors;
 pub(crate) mod replay;
 pub(crate) mod processors;
 pub(crate) mod migrate;
-pub(crate) mod query;
-pub(crate) mod history;
 pub(crate) mod aggregates;
 pub(crate) mod dlq;
 pub(crate) mod access;
@@ -48,7 +46,7 @@ pub(crate) mod man;
 use clap::CommandFactory;
 use launch::supervisor::Action;
 
-use crate::args::{Cli, Command, Global};
+use crate::args::{AggregatesCommand, Cli, Command, Global, ProcessorsCommand};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
@@ -97,8 +95,8 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Replay(args) => replay::run(&args, &scope),
         Command::Processors(args) => processors::run(args.command, &scope),
         Command::Migrate(args) => migrate::run(&args, &scope),
-        Command::Query(args) => query::run(&args, &scope),
-        Command::History(args) => history::run(&args, &scope),
+        Command::Query(args) => processors::run(ProcessorsCommand::Query(args), &scope),
+        Command::History(args) => aggregates::run(AggregatesCommand::History(args), &scope),
         Command::Aggregates(args) => aggregates::run(args.command, &scope),
         Command::Dlq(args) => dlq::run(args.command, &scope),
         Command::Access(args) => access::run(&args.command, &scope),

@@ -3,8 +3,9 @@
 mod copying;
 
 use operate::internal::plan::{self, PlanInputs};
+use provision::apply::StepReport;
 use provision::claims::CLAIMS_TOPIC;
-use provision::internal::{Admission, apply_admitted, revision_risk};
+use provision::internal::{Admission, apply_admitted, left_out_steps, revision_risk};
 use provision::plan::Notice;
 use provision::{Connection, Event, Invocation, Outcome, Parallelism, Plan, Purpose, Report};
 
@@ -12,9 +13,13 @@ use self::copying::CopyProgress;
 use crate::args::{ExecutionArgs, Format};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::plural::counted;
 use crate::target::Target;
-use crate::terminal::Terminal;
+use crate::terminal::{Terminal, Verbosity};
 use crate::{interrupt, planning, unresponsive};
+
+/// The number of ownership changes up to which each is reported.
+const HANDOVERS_LISTED: usize = 10;
 
 /// A plan, the cluster to apply it to, and its author.
 #[derive(Debug)]
@@ -73,6 +78,10 @@ pub(crate) fn confirm(
     terminal: Terminal,
 ) -> Result<bool, Failure> {
     let (plan, invocation) = (work.plan, work.run.as_ref().map(|(invocation, _)| invocation));
+    if execution.dry_run {
+        planning::show(plan, execution.format, terminal);
+        return if plan.problems.is_empty() { Ok(false) } else { Err(plan::blocked(plan)) };
+    }
     show(plan, target, execution.format, terminal);
     if plan.is_blocked() {
         return Err(plan::blocked(plan));
@@ -139,6 +148,10 @@ pub(crate) fn report(
     let is_release = work.run.as_ref().is_some_and(|(invocation, _)| invocation.purpose == Purpose::Release);
     let report = attempt.into_report()?;
     if execution.format == Format::Json {
+        let mut report = report.clone();
+        let outcome = Outcome::NotAttempted { why: "the plan has a problem".to_owned() };
+        let left_out = left_out_steps(plan).unwrap_or_default().iter();
+        report.steps.extend(left_out.map(|step| StepReport { step: step.clone(), outcome: outcome.clone() }));
         let document = serde_json::to_string_pretty(&report)
             .map_err(|error| Failure::environment("the report could not be written").because(&error))?;
         terminal.result(&(document + "\n"));
@@ -150,6 +163,12 @@ pub(crate) fn report(
     let status = outcome(&report, terminal).map_err(|failure| {
         if plan.is_partial() { failure.help("fix the errors above and run the same command again") } else { failure }
     })?;
+    if let Some(steps) = left_out_steps(plan) {
+        plan.problems.iter().for_each(|problem| terminal.report(&format!("problem: {}", problem.what)));
+        let left_out = counted(steps.len(), "step");
+        return Err(Failure::findings(format!("the manifest is only partly applied, with {left_out} left out"))
+            .help("resolve the problems that the plan lists, then apply again"));
+    }
     // Giving up ownership does not depend on the state of a resource.
     if plan.skips_resources() && !is_release {
         if execution.format == Format::Json {
@@ -176,7 +195,12 @@ async fn attempt(
     terminal: Terminal,
 ) -> Result<Attempt, Failure> {
     let copying = CopyProgress::new(terminal);
+    // Adopting a cluster has a step for each of its resources, and they all finish at once.
+    let is_brief = terminal.verbosity < Verbosity::Verbose
+        && work.plan.steps.len() > HANDOVERS_LISTED
+        && work.plan.changed_resources().is_empty();
     let progress = |event: Event<'_>| match event {
+        Event::Finished { outcome: Outcome::Done { note: None }, .. } if is_brief => {}
         Event::Copying { step, copied, bytes } => copying.bytes(step, copied, bytes),
         Event::CopyingRecords { step, copied, records } => copying.records(step, copied, records),
         Event::Snapshotting { step, status, .. } => copying.snapshot(step, status),

@@ -72,12 +72,17 @@ fn main() -> ExitCode {
     let cli = args::Cli::from_process();
     let terminal = terminal::Terminal::new(&cli.global);
     provision::connection::Route::warn_through(move |warning| terminal.report(&format!("warning: {warning}")));
+    let prints_json = cli.prints_json;
     match command::run(cli, terminal) {
         Ok(_) if terminal::has_write_failed() => exit::ExitStatus::Environment.into(),
         Ok(status) => status.into(),
         Err(mut failure) => {
             if let Some(advice) = host::internal::open_files::advice(&failure.problem()) {
                 failure = failure.help(advice);
+            }
+            // A command that has printed its document fails because of what that document says.
+            if prints_json && !terminal::has_result() {
+                terminal.result(&format!("{}\n", render::json::failure(&failure)));
             }
             terminal.report(&failure.render(terminal.color));
             ExitCode::from(match failure.kind() {

@@ -11,7 +11,7 @@ use crate::args::Format;
 use crate::failure::Failure;
 use crate::project::Project;
 use crate::target::Target;
-use crate::terminal::Terminal;
+use crate::terminal::{Terminal, Verbosity};
 use crate::unresponsive;
 
 /// A request that deletes nothing.
@@ -52,6 +52,9 @@ pub(crate) fn finish(
 
 pub(crate) fn show(plan: &Plan, format: Format, terminal: Terminal) {
     match format {
+        Format::Human if terminal.verbosity == Verbosity::Verbose => {
+            terminal.result(&provision::internal::plan_in_full(plan, terminal.color_stdout));
+        }
         Format::Human => terminal.result(&plan.to_text(terminal.color_stdout)),
         Format::Json => terminal.result(&(plan.to_json() + "\n")),
     }

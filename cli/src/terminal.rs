@@ -22,6 +22,14 @@ static WRITE_FAILED: AtomicBool = AtomicBool::new(false);
 /// Whether stdout was closed by its reader.
 static STDOUT_CLOSED: AtomicBool = AtomicBool::new(false);
 
+/// Whether a result has been written.
+static HAS_RESULT: AtomicBool = AtomicBool::new(false);
+
+/// Whether anything was written to stdout.
+pub(crate) fn has_result() -> bool {
+    HAS_RESULT.load(Ordering::Relaxed)
+}
+
 /// Whether stdout is closed (`| head`), in which case a command that streams must exit.
 pub(crate) fn is_stdout_closed() -> bool {
     STDOUT_CLOSED.load(Ordering::Relaxed)
@@ -38,7 +46,7 @@ pub(crate) enum Verbosity {
     /// Only findings, failures and results.
     Quiet,
     Normal,
-    /// Also the logs of brokers.
+    /// Also the logs of brokers, and every finding and step in full.
     Verbose,
 }
 
@@ -76,6 +84,7 @@ impl Terminal {
     /// Writes a result to stdout. A closed pipe (`| head`) is not a failure, but a full disk is; see
     /// [`has_write_failed`].
     pub(crate) fn result(self, text: &str) {
+        HAS_RESULT.fetch_or(!text.is_empty(), Ordering::Relaxed);
         let mut stdout = io::stdout().lock();
         match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
@@ -141,6 +150,10 @@ impl Terminal {
 
     fn style(self) -> human::Style {
         let width = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok()).unwrap_or(110);
-        human::Style { color: self.color, width: usize::clamp(width, 60, 140) }
+        human::Style {
+            color: self.color,
+            width: usize::clamp(width, 60, 140),
+            is_verbose: self.verbosity == Verbosity::Verbose,
+        }
     }
 }

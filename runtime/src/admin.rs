@@ -5,7 +5,7 @@
 //! * [`driver`]: the code that all operations share. It logs in through [`connection`] and reads through [`reader`].
 //! * [`writer`]: writes state records. [`schemas`] maintains the schemas in the changelogs.
 //! * [`adopt`]: `topology processors adopt`.
-//! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
+//! * [`history`]: `topology aggregates history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`. [`repartition`]: `topology processors repartition`. [`group_lock`] prevents
 //!   instances from running during an operation.
 //! * [`migrate`]: `topology migrate`. [`auto_migration`]: the same during a rollout.

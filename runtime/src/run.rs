@@ -9,7 +9,7 @@ use crate::testing::script;
 impl Processor {
     /// Runs the processor until the process is asked to stop (exit code 0) or a record stops it (exit code 1).
     ///
-    /// A process that the CLI starts does something else: `topology test` runs a test without a cluster, `topology history` reads the
+    /// A process that the CLI starts does something else: `topology test` runs a test without a cluster, `topology aggregates history` reads the
     /// events of aggregates, and `topology replay` rebuilds the state from the input. With the argument `admin`, the process
     /// runs these operations without the CLI.
     pub fn run(self) -> ExitCode {

@@ -35,7 +35,8 @@ fn github_gives_one_annotation_per_finding() {
 
 #[test]
 fn warnings_alone_exit_with_0() {
-    let folder = project::manifest("topology: shop\nversion: 1\ntopics:\n  orders: { value: string }\n");
+    let folder =
+        project::manifest("topology: shop\nversion: 1\ntopics:\n  orders: { value: string, replication_factor: 1 }\n");
     fs::write(folder.path().join("unused"), "").expect("the directory is writable");
     let report = binary::run(folder.path(), &["lint", "--format", "json"]).expect_code(0).json();
     assert_eq!(report["summary"]["errors"], 0);

@@ -1,5 +1,6 @@
 //! Tests `import --from`: the manifests that it creates from other tools' files, and its report of skipped resources.
 
+mod again;
 mod exact;
 mod terraform;
 

@@ -14,6 +14,7 @@ mod cost;
 mod crates;
 mod docs;
 mod editor;
+mod estate;
 mod export;
 mod folder;
 mod formats;

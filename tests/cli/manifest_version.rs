@@ -107,7 +107,8 @@ fn an_upgrade_keeps_the_layout_the_generated_code_and_the_findings() {
         let output = binary::run(project.path(), &["upgrade"]).expect_code(0).transcript();
         assert_contains(&output, &["from version 1 to 2", "`lints.FIELD_NUMBER_CHANGED: warn`"]);
         let kept = "\nlints:\n  FIELD_NUMBER_CHANGED: warn\n  ENUM_VALUE_NUMBER_CHANGED: warn\n  RESERVED_NUMBER_USED: warn\n\
-             \ndefaults:\n  services: { compression: lz4 }\n";
+             \ndefaults:\n  services: { compression: lz4 }\n  schemas: { protobuf: source }\n  \
+             apply: { newer_versions: keep, on_problem: stop }\n";
         let expected = (MANIFEST.replace("version:  1", "version:  2") + kept).replace('\n', newline);
         assert_eq!(read(project.path()), expected);
         binary::run(project.path(), &["generate", "--check"]).expect_code(0);
@@ -130,9 +131,13 @@ fn an_upgrade_writes_only_the_defaults_that_the_manifest_relies_on() {
         "{MANIFEST}defaults: {{ services: {{ compression: zstd }} }}\nlints: {{ RESERVED_NUMBER_USED: allow }} # old\n"
     );
     let completed = "allow, FIELD_NUMBER_CHANGED: warn, ENUM_VALUE_NUMBER_CHANGED: warn }";
+    let defaults = "zstd }, schemas: { protobuf: source }, apply: { newer_versions: keep, on_problem: stop }";
     for (before, after) in [
-        (plain, plain.replace("'1'", "2")),
-        (&declared, declared.replace("version:  1", "version:  2").replace("allow }", completed)),
+        (plain, plain.replace("'1'", "2") + "\n\ndefaults:\n  apply: { on_problem: stop }"),
+        (
+            &declared,
+            declared.replace("version:  1", "version:  2").replace("allow }", completed).replace("zstd }", defaults),
+        ),
     ] {
         let project = project(before);
         binary::run(project.path(), &["upgrade"]).expect_code(0);

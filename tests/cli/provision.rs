@@ -22,6 +22,7 @@ mod subjects;
 mod target;
 mod throttles;
 mod users;
+mod withdrawal;
 
 use broker::Cluster;
 use provision::{Connection, Parallelism, Plan, Report};

@@ -113,11 +113,31 @@ fn an_error_does_not_hide_the_findings_of_the_comparison() {
 
 #[test]
 fn many_warnings_do_not_displace_an_error() {
-    let topics: Vec<String> = (0..120).map(|number| format!("unused-{number}: {{ value: string }}")).collect();
+    let topics: Vec<String> =
+        (0..120).map(|number| format!("wide-{number}: {{ value: string, partitions: 2000 }}")).collect();
     let folder =
         project::manifest(&format!("topology: shop\nversion: 1\ntopics: {{ {} }}\ncolour: blue\n", topics.join(", ")));
     let output = binary::run(folder.path(), &["lint"]).expect_code(1).stderr;
-    assert!(output.contains("manifest::unknown-key") && output.contains("21 more"), "{output}");
+    let positions = ["119 more like it", "manifest::unknown-key"].map(|part| output.find(part));
+    assert!(positions[0].is_some() && positions.is_sorted() && output.lines().count() < 50, "{output}");
+    let verbose = binary::run(folder.path(), &["lint", "--verbose"]).expect_code(1).stderr;
+    assert_eq!(verbose.matches("topic::too-many-partitions").count(), 120);
+}
+
+#[test]
+fn a_revert_of_a_schema_is_a_warning_only_if_apply_deletes_the_newer_version() {
+    for (version, code) in [("version: 1", 1), ("version: 2", 0)] {
+        let manifest = MANIFEST.replace("version: 1", version).replace("full", "backward");
+        let project = folder(&[("topology.yaml", &manifest), ("reading.avsc", READING)]);
+        commit_all(project.path());
+        write(project.path(), "reading.avsc", &READING.replace("\"string\"", r#"["null", "string"]"#));
+        commit_all(project.path());
+        write(project.path(), "reading.avsc", READING);
+        let output = binary::run(project.path(), &["lint", "--against", "HEAD"]).expect_code(code).stderr;
+        assert_eq!(output.contains("this reverts the schema"), code == 0, "{output}");
+        break_schema(project.path());
+        binary::run(project.path(), &["lint", "--against", "HEAD"]).expect_code(1);
+    }
 }
 
 #[test]

@@ -171,7 +171,7 @@ consumers:
     let origin = ["topology-topic=orders", "topology-partition=0", "topology-offset=4"].map(|it| ["--header", it]);
     team.expect(&[&["topic", "produce", "failed", "--key", "YQ==", "YQ=="], origin.as_flattened()].concat(), 0, &[]);
     team.expect(&["dlq", "purge", "billing", "--yes"], 2, &["may have the records of others"]);
-    team.declare(&alone);
+    team.declare(alone);
     team.expect(&["dlq", "purge", "billing", "--yes"], 0, &["deleted 1 dead letter"]);
 }
 

@@ -41,7 +41,7 @@ fn every_subject_is_declared_with_its_references_and_settings() {
     let project = existing.import(&[]);
     assert_eq!(project.topic("guests"), json!({ "key": "guests-key", "key_version": 1, "value": "guest" }));
     assert_eq!(project.manifest["schemas"]["credit"]["references"], json!({ "money.avsc": "money-v1" }));
-    let adopted = project.run(&["adopt", "--yes"]).expect_code(0).transcript();
+    let adopted = project.run(&["adopt", "--yes", "--verbose"]).expect_code(0).transcript();
     for subject in ["money", "unused", "guests-key", "guests-value", "stays-value", "credits-value"] {
         assert_contains(&adopted, &[&format!("subject {subject}")]);
     }

@@ -222,7 +222,7 @@ impl Counters {
     }
 }
 
-/// Runs the admin commands of a service binary, to which `topology history` and `topology aggregates` delegate.
+/// Runs the admin commands of a service binary, to which `topology aggregates history` and `topology aggregates` delegate.
 fn run_admin_commands(kafka: &Kafka, variables: &[(&str, &str)]) {
     accounts::create_aggregate_topics(kafka);
     let server = &kafka.sasl_addresses()[0];

@@ -73,14 +73,15 @@ const RESOLVING: &str = "lint --emit resolved; doctor; plan --output plan.json; 
 /// The commands that run in the environments whose registry responds.
 const CONNECTING: &str = "plan --format json; plan --format markdown; apply --yes; drift; runs --format json; runs show none; \
     undo none; release sales --yes; adopt sales --yes; access why log; access who-can read sales; \
+    topic list; topic describe sales; \
     topic produce sales --key a {\"id\":1}; topic tail sales --from earliest --until-end; topic elect --dry-run; \
     topic reassign --dry-run; topic reassignments; offsets reset log --to earliest; offsets show log; offsets skip log sales:0:0 --dry-run; \
     offsets export log --file offsets.json; offsets import --file offsets.json --dry-run; dlq list log; dlq show log; \
     dlq replay log --dry-run; dlq purge log --yes; replay log --from earliest; \
     schema check order.avsc --against registry --subject sales-value";
 /// These commands fail early, because running them in full would require compiling a processor.
-const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; migrate log; query log; \
-    aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a; processors adopt log --to latest";
+const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; migrate log; processors query log; \
+    aggregates send log a {}; aggregates verify log; aggregates rebuild log; aggregates history log a; processors adopt log --to latest";
 const CONNECTORS: &str = "connectors status; connectors schemas; connectors offsets copy; connectors pause copy; connectors resume copy; \
     connectors restart copy; connectors snapshot copy; connectors stop copy; connectors set-offsets copy --yes; \
     connectors reset copy --yes";
@@ -193,7 +194,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
         response.filter(|response| response.starts_with("200")).ok_or_else(|| server.output())
     });
 
-    let findings = shell.run("lint").expect_code(0).stderr;
+    let findings = shell.run("lint --verbose").expect_code(0).stderr;
     assert!(findings.contains("the secret of setting `salt`"), "{findings}");
     assert!(findings.contains("the default of setting `cache`"), "{findings}");
     assert!(findings.contains("the `command` of `web`"), "{findings}");

@@ -7,8 +7,10 @@ use records::Point;
 use super::{Endpoints, Format};
 
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  topology history account ada\n  topology history account ada --at 7\n  \
-                        topology history account ada --at 2026-03-01T09:30:00Z --format json")]
+#[command(
+    after_help = "Examples:\n  topology aggregates history account ada\n  topology aggregates history account ada --at 7\n  \
+                        topology aggregates history account ada --at 2026-03-01T09:30:00Z --format json"
+)]
 pub(crate) struct HistoryArgs {
     /// Aggregate type, as named under `aggregates` in the manifest.
     #[arg(value_name = "AGGREGATE")]
@@ -50,6 +52,8 @@ pub(crate) struct AggregatesArgs {
 pub(crate) enum AggregatesCommand {
     /// Send a command to an aggregate and show the result
     Send(AggregatesSendArgs),
+    /// Show the events of an aggregate and its state after each one
+    History(HistoryArgs),
     /// Replay all events and compare the result with the stored state
     Verify(AggregatesVerifyArgs),
     /// Rebuild the state of every aggregate from its events, using the code in this directory

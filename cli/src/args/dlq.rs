@@ -88,6 +88,9 @@ pub(crate) struct DlqPurgeArgs {
     /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
+    /// Count the records without deleting them.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

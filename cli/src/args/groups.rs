@@ -17,9 +17,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access", "doctor"],
     ),
     ("Operations commands", &["console", "topic", "offsets", "dlq", "replay", "connectors"]),
-    ("Stream processing and event sourcing commands", &["processors", "migrate", "query", "aggregates", "history"]),
+    ("Stream processing and event sourcing commands", &["processors", "migrate", "aggregates"]),
     ("Schema commands", &["schema", "registry"]),
-    ("Other commands", &["export", "graph", "cost", "lsp", "manifest-schema", "completions", "man", HELP]),
+    ("Other commands", &["export", "graph", "cost", "completions", HELP]),
 ];
 
 /// The command that clap adds when it parses.
@@ -60,9 +60,10 @@ mod tests {
     use crate::args::Cli;
 
     #[test]
-    fn every_command_is_in_exactly_one_group() {
+    fn every_visible_command_is_in_exactly_one_group() {
         let command = Cli::command();
-        let mut commands: Vec<&str> = command.get_subcommands().map(Command::get_name).chain([HELP]).collect();
+        let mut commands: Vec<&str> =
+            command.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name).chain([HELP]).collect();
         let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
         commands.sort_unstable();
         grouped.sort_unstable();

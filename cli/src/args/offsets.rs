@@ -108,7 +108,7 @@ pub(crate) struct OffsetsExportArgs {
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
     /// File to write. Default: stdout.
-    #[arg(long, value_name = "FILE")]
+    #[arg(short = 'o', long = "output", alias = "file", value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,

@@ -13,8 +13,8 @@ pub(crate) struct PackageArgs {
     #[arg(long, value_enum, value_name = "LANGUAGE,...", value_delimiter = ',')]
     pub(crate) language: Vec<PackageLanguage>,
     /// Directory to write to. Default: `dist` beside the manifest.
-    #[arg(long, value_name = "DIR")]
-    pub(crate) out: Option<PathBuf>,
+    #[arg(short, long, alias = "out", value_name = "DIR")]
+    pub(crate) output: Option<PathBuf>,
     /// Output format. `human` prints the shell commands that publish the packages.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use codec::internal::adoption::StatedOffset;
 use records::Point;
 
-use super::{Endpoints, OffsetChangeArgs};
+use super::{Endpoints, OffsetChangeArgs, QueryArgs};
 
 #[derive(Debug, Args)]
 pub(crate) struct ProcessorsArgs {
@@ -16,6 +16,8 @@ pub(crate) struct ProcessorsArgs {
 pub(crate) enum ProcessorsCommand {
     /// Show the internal topics of a processor and, if it is running, the watermark of each stage
     Describe(ProcessorsDescribeArgs),
+    /// Query the state stores of a running processor (interactive queries)
+    Query(QueryArgs),
     /// Delete the state of a processor and reset its offsets
     Reset(ProcessorsResetArgs),
     /// Move the state of a processor into partitions that were added to its source topics

@@ -48,6 +48,10 @@ pub(crate) enum PlanFormat {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology plan --env prod\n  \
+                        topology plan --format markdown --against origin/main   for a pull request\n  \
+                        topology plan --delete --output plan.json               to apply after a review")]
 pub(crate) struct PlanArgs {
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
@@ -80,6 +84,11 @@ pub(crate) struct PlanArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology apply --env prod\n  \
+                        topology apply --strict --yes               in a pipeline\n  \
+                        topology apply --target 'topic:orders*'     only these topics\n  \
+                        topology apply plan.json                    a reviewed plan")]
 pub(crate) struct ApplyArgs {
     /// Plan saved by `plan --output`. Default: compute and show a new plan.
     pub(crate) plan: Option<PathBuf>,
@@ -115,6 +124,9 @@ pub(crate) struct ExecutionArgs {
     /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
+    /// Show the plan without applying it.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
     /// Maximum number of requests in flight.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) parallelism: u16,
@@ -138,8 +150,11 @@ pub(crate) struct DestroyArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology adopt                     everything that is declared and exists\n  \
+                        topology adopt orders User:etl     a topic, and the ACLs of a principal")]
 pub(crate) struct AdoptArgs {
-    /// Topics and subjects to adopt. Default: all declared resources that exist, including ACLs.
+    /// Topics, subjects, or principals whose ACLs to adopt. Default: all declared resources that exist, including ACLs.
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
     /// Also take over the resources that the named manifest owns, such as an earlier name or another version of the
@@ -152,7 +167,7 @@ pub(crate) struct AdoptArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReleaseArgs {
-    /// Topics and subjects to release.
+    /// Topics, subjects, or principals whose ACLs to release.
     #[arg(value_name = "NAME", required_unless_present = "all")]
     pub(crate) names: Vec<String>,
     /// Release all resources that the manifest owns, including ACLs.
@@ -167,6 +182,9 @@ pub(crate) struct ReleaseArgs {
 }
 
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+                        topology drift --env prod --detailed-exitcode   in a scheduled job\n  \
+                        topology drift --accept orders                  keep the ACLs that others added")]
 pub(crate) struct DriftArgs {
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,

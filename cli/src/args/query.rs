@@ -6,8 +6,10 @@ use records::Point;
 use super::Format;
 
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  topology query report\n  topology query report counts tea\n  \
-                        topology query report minutes EU --since 10m\n  topology query report counts --prefix te --format json")]
+#[command(
+    after_help = "Examples:\n  topology processors query report\n  topology processors query report counts tea\n  \
+                        topology processors query report minutes EU --since 10m\n  topology processors query report counts --prefix te --format json"
+)]
 pub(crate) struct QueryArgs {
     /// Name of the processor.
     #[arg(value_name = "PROCESSOR")]

@@ -28,6 +28,7 @@ pub(crate) enum SchemaCommand {
     /// Print the MD5, GUID and Avro fingerprints of a schema
     Fingerprint(SchemaFingerprintArgs),
     /// Explain a compatibility rule
+    #[command(hide = true)]
     Explain(SchemaExplainArgs),
 }
 

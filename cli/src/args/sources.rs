@@ -10,28 +10,31 @@ use super::{Endpoints, Format};
 
 #[derive(Debug, Args)]
 #[command(
-    override_usage = "topology import [OPTIONS] <DIR>\n       topology import [OPTIONS] --from <TOOL> <FILE>...",
+    override_usage = "topology import [OPTIONS] [DIR]\n       topology import [OPTIONS] --from <TOOL> <FILE>...",
     after_help = "The cluster is not modified. If it requires authentication, use a manifest that defines its \
                   environment:\n  \
                   topology import shop --manifest clusters.yaml --env prod\n\
+                  Inside a project, omit DIR to add the topics that it lacks, or the overrides of an environment:\n  \
+                  topology import --include 'billing.*'\n  \
+                  topology import --env staging --bootstrap-servers staging:9092\n\
                   Files of another tool need no cluster. Skipped items are listed with their line and the reason:\n  \
                   topology import --from strimzi topics.yaml users.yaml"
 )]
 pub(crate) struct ImportProjectArgs {
     /// Directory to create; its last component is the name of the topology (a-z, 0-9 and -). With `--from`, the files
-    /// to read.
-    #[arg(required = true, value_name = "DIR|FILE")]
+    /// to read. Default: add to the current project.
+    #[arg(value_name = "DIR|FILE")]
     pub(crate) paths: Vec<PathBuf>,
     /// Import the files of another tool instead of a cluster.
-    #[arg(long, value_enum, value_name = "TOOL")]
+    #[arg(long, value_enum, value_name = "TOOL", requires = "paths")]
     pub(crate) from: Option<SourceTool>,
     /// Directory to create for `--from`. Default: write the manifest to the current directory.
-    #[arg(long, value_name = "DIR", requires = "from")]
-    pub(crate) to: Option<PathBuf>,
-    /// Format of the report of skipped items.
-    #[arg(long, value_enum, default_value_t = Format::Human, requires = "from")]
+    #[arg(short, long, alias = "to", value_name = "DIR", requires = "from")]
+    pub(crate) output: Option<PathBuf>,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
-    /// Import only the topics and subjects that match, such as 'sales.*'. Can be repeated. An exact name also imports
+    /// Import only the topics and subjects that match, with their ACLs, such as 'sales.*'. Can be repeated. An exact name also imports
     /// a topic of another tool.
     #[arg(long, value_name = "PATTERN", value_delimiter = ',', conflicts_with = "from")]
     pub(crate) include: Vec<Pattern>,
@@ -39,7 +42,7 @@ pub(crate) struct ImportProjectArgs {
     #[arg(long, value_name = "PATTERN", value_delimiter = ',', conflicts_with = "from")]
     pub(crate) exclude: Vec<Pattern>,
     /// Kafka Connect cluster whose connectors to import, instead of the environment's.
-    #[arg(long, value_name = "URL", conflicts_with = "from")]
+    #[arg(long, value_name = "URL", conflicts_with = "from", requires = "paths")]
     pub(crate) connect_url: Option<provision::connection::Url>,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,

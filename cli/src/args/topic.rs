@@ -6,6 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use records::Point;
 use records::filter::Filter;
 use records::internal::Deserializer;
+use topology::import::internal::Pattern;
 
 use super::{Endpoints, ExecutionArgs, Format, ThrottleArgs};
 
@@ -17,6 +18,10 @@ pub(crate) struct TopicArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopicCommand {
+    /// List the topics of the cluster
+    List(TopicListArgs),
+    /// Show the settings, partitions, offsets and declaration of a topic
+    Describe(TopicDescribeArgs),
     /// Consume records and print them, decoded with their schemas
     Tail(TailArgs),
     /// Produce records from JSON that is validated against the topic's schemas, or generate samples
@@ -30,13 +35,39 @@ pub(crate) enum TopicCommand {
 }
 
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  topology topic list 'orders*'\n  topology topic list --bootstrap-servers kafka:9092 --all"
+)]
+pub(crate) struct TopicListArgs {
+    /// Only the topics that match, such as 'orders*'.
+    #[arg(value_name = "PATTERN")]
+    pub(crate) patterns: Vec<Pattern>,
+    /// Include the internal topics of the brokers, of the schema registry and of Kafka Connect.
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TopicDescribeArgs {
+    /// Name of the topic.
+    pub(crate) topic: String,
+    /// Output format.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    pub(crate) format: Format,
+    #[command(flatten)]
+    pub(crate) endpoints: Endpoints,
+}
+
+#[derive(Debug, Args)]
 pub(crate) struct ElectArgs {
     /// Topics. Default: all topics of the cluster.
     #[arg(value_name = "TOPIC")]
     pub(crate) topics: Vec<String>,
-    /// Show the plan without applying it.
-    #[arg(long)]
-    pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) execution: ExecutionArgs,
 }
@@ -54,9 +85,6 @@ pub(crate) struct ReassignArgs {
     pub(crate) brokers: Vec<i32>,
     #[command(flatten)]
     pub(crate) throttle: ThrottleArgs,
-    /// Show the plan without applying it.
-    #[arg(long)]
-    pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) execution: ExecutionArgs,
 }
@@ -69,9 +97,6 @@ pub(crate) struct ReassignmentsArgs {
     /// Cancel the reassignments and keep the original replicas.
     #[arg(long)]
     pub(crate) cancel: bool,
-    /// Show the plan without applying it.
-    #[arg(long, requires = "cancel")]
-    pub(crate) dry_run: bool,
     #[command(flatten)]
     pub(crate) execution: ExecutionArgs,
 }

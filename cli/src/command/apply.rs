@@ -67,6 +67,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     }
     plan::track_revision(&mut request, revision, args.supersede.clone());
     plan::select(&mut request, saved.as_ref().map_or_else(|| Ok(args.target.clone()), plan::selectors_of)?);
+    plan::continue_after_problems(&mut request);
     let inputs = ApplyInputs { args, project: &project, request, saved, connection, target };
     for _ in 0..MAX_PLANS {
         if let Some(status) = plan_and_apply(&inputs, terminal)? {
@@ -110,7 +111,10 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
     if args.strict {
         provision::internal::require_reviewed_deletions(&mut plan.steps, saved.as_ref().map_or(&[], |it| &it.steps));
     }
-    let connection = connection.clone().with_passwords(passwords::read(project, &plan)?);
+    let mut connection = connection.clone();
+    if !args.execution.dry_run {
+        connection = connection.with_passwords(passwords::read(project, &plan)?);
+    }
     // A saved plan has been reviewed, so it needs no confirmation.
     let confirmation =
         if saved.is_some() { Confirmation::Given } else { Confirmation::Prompt("Apply this plan?", "topology apply") };

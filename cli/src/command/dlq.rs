@@ -114,6 +114,8 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
     let question = format!("Permanently delete {letters} of {name} ({pending} not replayed)?");
     if count == 0 {
         terminal.result(&format!("{name} has no dead letters\n"));
+    } else if args.dry_run {
+        terminal.result(&format!("would delete {letters} of {name} ({pending} not replayed)\n"));
     } else if args.yes || terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
         queue.purge()?;
         terminal.result(&format!("deleted {letters} of {name}\n"));

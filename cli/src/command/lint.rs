@@ -10,7 +10,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::{OnDisk, Project};
 use crate::render::{Summary, github, json, sarif};
-use crate::terminal::Terminal;
+use crate::terminal::{Terminal, Verbosity};
 use crate::{baseline, disk};
 
 pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -46,7 +46,13 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let terminal = scope.terminal;
     match args.format {
         LintFormat::Human => {
-            terminal.findings(sources, diagnostics);
+            let mut shown = diagnostics.to_vec();
+            let against = args.against.as_ref().filter(|_| terminal.verbosity < Verbosity::Verbose);
+            let omitted = against.and_then(|revision| baseline::omit_old_findings(&project, revision, &mut shown));
+            terminal.findings(sources, &shown);
+            if let Some(sentence) = omitted {
+                terminal.info(&sentence);
+            }
             terminal.info(&Summary::of(diagnostics).to_string());
         }
         LintFormat::Json => terminal.result(&format!("{:#}\n", json::render(sources, diagnostics))),

@@ -20,7 +20,7 @@ pub(crate) fn run(args: &PackageArgs, scope: &Scope) -> Result<ExitStatus, Failu
         return Err(Failure::findings(format!("`{}` cannot be packaged: it has no version", topology.name.value))
             .help("set it in the manifest: `package: { version: 1.0.0 }`"));
     }
-    let output = OutputDirectory::new(&project.root, args.out.as_deref(), topology)?;
+    let output = OutputDirectory::new(&project.root, args.output.as_deref(), topology)?;
     let has_code = languages != [PackageLanguage::Schemas];
     let generated = if has_code { packaging::generate(topology)? } else { Vec::new() };
     if has_code && !packaging::are_names_locked(&project.root, &generated)? {

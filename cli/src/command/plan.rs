@@ -35,6 +35,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let target = target.with_revision(&project);
     plan::track_revision(&mut request, target.recorded().revision, None);
     plan::select(&mut request, args.target.clone());
+    plan::continue_after_problems(&mut request);
     let report =
         unresponsive::block_on(&connection, scope.terminal, request.plan(&connection)).inspect_err(show_findings)?;
     plan::require_matches(&report)?;
@@ -57,11 +58,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         PlanFormat::Markdown => {
             let (affected::Affected { services, principals }, cost) = (affected::list(topology, &plan), cost());
             let review = Review { manifest: topology.name.value.as_str(), affected: &services, cost: cost.as_deref() };
-            scope.terminal.result(&plan.to_markdown_with(
-                review,
-                &principals,
-                Some(findings.for_markdown(&findings.all())),
-            ));
+            findings.show_comment(scope.terminal, |found| plan.to_markdown_with(review, &principals, Some(found)));
         }
     }
     if let Some(path) = &args.output {

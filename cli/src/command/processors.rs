@@ -1,5 +1,7 @@
 //! `processors`: inspects, resets or moves the state of a stream processor.
 
+mod query;
+
 use codec::internal::adoption::AdoptRequest;
 use operate::internal::context::ClusterContext;
 use operate::internal::processor::{
@@ -28,6 +30,7 @@ use crate::table::Table;
 pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
         ProcessorsCommand::Describe(args) => describe(&args, scope)?,
+        ProcessorsCommand::Query(args) => return query::run(&args, scope),
         ProcessorsCommand::Reset(args) => reset(&args, scope)?,
         ProcessorsCommand::Repartition(args) => repartition(&args, scope)?,
         ProcessorsCommand::Adopt(args) => adopt(args, scope)?,

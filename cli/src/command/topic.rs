@@ -1,5 +1,6 @@
-//! `topic`: reads and writes the records of a topic, and manages its replicas.
+//! `topic`: lists topics, reads and writes the records of a topic, and manages its replicas.
 
+mod inspect;
 mod produce;
 mod replicas;
 mod tail;
@@ -11,6 +12,8 @@ use crate::failure::Failure;
 
 pub(crate) fn run(command: TopicCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
+        TopicCommand::List(args) => inspect::list(&args, scope),
+        TopicCommand::Describe(args) => inspect::describe(&args, scope),
         TopicCommand::Tail(args) => tail::run(&args, scope),
         TopicCommand::Produce(args) => produce::run(&args, scope),
         TopicCommand::Elect(args) => replicas::elect(args, scope),

@@ -3,35 +3,65 @@
 use std::fmt;
 
 use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, NamedSource, SourceCode};
+use topology::internal::by_cause;
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Severity};
 
 use super::clip::Clipped;
 
-/// The maximum number of findings to print; `--format json` has all of them.
+/// The maximum number of causes to print.
 const MAX_SHOWN: usize = 100;
+
+/// How many further places of one cause are listed: for an error, and for any other finding.
+const MAX_PLACES: (usize, usize) = (10, 3);
+
+/// A label that spans more lines marks only its first line.
+const MAX_LABEL_LINES: usize = 6;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Style {
     pub(crate) color: bool,
     pub(crate) width: usize,
+    /// Whether every finding is shown in full.
+    pub(crate) is_verbose: bool,
 }
 
-/// Renders the findings, followed by the number of omitted ones.
+/// Renders one entry for each cause. Errors come last, where they stay visible in a terminal.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], style: Style) -> String {
+    let mut causes: Vec<Vec<&Diagnostic>> = if style.is_verbose {
+        diagnostics.iter().map(|finding| vec![finding]).collect()
+    } else {
+        by_cause(diagnostics)
+    };
+    causes.sort_by_key(|cause| cause[0].severity != Severity::Error);
+    let omitted = if style.is_verbose { Vec::new() } else { causes.split_off(causes.len().min(MAX_SHOWN)) };
+    causes.sort_by_key(|cause| cause[0].severity == Severity::Error);
     let mut text = String::new();
-    let mut shown: Vec<&Diagnostic> = diagnostics.iter().collect();
-    if shown.len() > MAX_SHOWN {
-        // Warnings must not displace an error.
-        shown.sort_by_key(|diagnostic| std::cmp::Reverse(diagnostic.severity));
-    }
-    for diagnostic in shown.into_iter().take(MAX_SHOWN) {
-        text += &render_one(sources, diagnostic, style);
+    for cause in causes {
+        text += &render_one(sources, cause[0], style);
+        text += &other_places(sources, &cause[1..]);
         text.push('\n');
     }
-    if diagnostics.len() > MAX_SHOWN {
-        let hidden = diagnostics.len() - MAX_SHOWN;
-        text += &format!("... and {hidden} more; `--format json` lists all of them\n\n");
+    if !omitted.is_empty() {
+        let count: usize = omitted.iter().map(Vec::len).sum();
+        text += &format!("... and {count} more; `--verbose` shows all of them\n\n");
+    }
+    text
+}
+
+/// Counts the other findings of a cause, and lists the first ones.
+fn other_places(sources: &Sources, others: &[&Diagnostic]) -> String {
+    let Some(first) = others.first() else { return String::new() };
+    let limit = if first.severity == Severity::Error { MAX_PLACES.0 } else { MAX_PLACES.1 };
+    let mut text = format!("  {} more like it; `--verbose` shows each in full:\n", others.len());
+    for other in others.iter().take(limit) {
+        let place = other.labels.first().map(|label| {
+            format!("{}:{}: ", sources.get(label.location.file).name, sources.line_column(label.location).line)
+        });
+        text += &format!("    {}{}\n", place.unwrap_or_default(), other.message);
+    }
+    if others.len() > limit {
+        text += "    ...\n";
     }
     text
 }
@@ -40,7 +70,7 @@ fn render_one(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Strin
     let theme = if style.color { GraphicalTheme::unicode() } else { GraphicalTheme::unicode_nocolor() };
     let mut handler = GraphicalReportHandler::new_themed(theme).with_width(style.width).with_links(false);
     handler = handler.with_primary_span_start();
-    let (reports, mut text) = (Report::all(sources, diagnostic), String::new());
+    let (reports, mut text) = (Report::all(sources, diagnostic, style), String::new());
     for (index, report) in reports.iter().enumerate() {
         if let Some(note) = diagnostic.note.as_ref().filter(|_| index + 1 == reports.len()) {
             handler = handler.with_footer(format!("  why: {note}"));
@@ -78,7 +108,7 @@ struct Excerpt {
 
 impl Report {
     /// A report for each file of a finding. The first has the message, and the last has the help.
-    fn all(sources: &Sources, diagnostic: &Diagnostic) -> Vec<Self> {
+    fn all(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Vec<Self> {
         let mut files: Vec<FileId> = Vec::new();
         for label in &diagnostic.labels {
             if !files.contains(&label.location.file) {
@@ -91,14 +121,14 @@ impl Report {
             severity: diagnostic.severity,
             message: if index == 0 { diagnostic.message.clone() } else { CONTINUED.to_owned() },
             help: diagnostic.help.clone().filter(|_| index == last),
-            excerpt: files.get(index).map(|file| Excerpt::new(sources, diagnostic, *file)),
+            excerpt: files.get(index).map(|file| Excerpt::new(sources, diagnostic, *file, style)),
         };
         (0..=last).map(report).collect()
     }
 }
 
 impl Excerpt {
-    fn new(sources: &Sources, diagnostic: &Diagnostic, file: FileId) -> Self {
+    fn new(sources: &Sources, diagnostic: &Diagnostic, file: FileId, style: Style) -> Self {
         let source = sources.get(file);
         let of_file: Vec<_> = diagnostic.labels.iter().filter(|label| label.location.file == file).collect();
         let starts: Vec<usize> = of_file.iter().map(|label| label.location.span.start as usize).collect();
@@ -106,7 +136,11 @@ impl Excerpt {
         let labels = of_file.into_iter().enumerate().map(|(position, label)| {
             let span = label.location.span;
             let start = clipped.locate(span.start as usize);
-            let end = clipped.locate(span.end as usize).max(start);
+            let mut end = clipped.locate(span.end as usize).max(start);
+            let marked = clipped.text.get(start..end).unwrap_or_default();
+            if !style.is_verbose && marked.lines().nth(MAX_LABEL_LINES).is_some() {
+                end = start + marked.lines().next().map_or(0, str::len);
+            }
             let text = if clipped.is_cut(span.start as usize) {
                 let column = sources.line_column(label.location).column;
                 format!("{} (column {column} of the whole line)", label.text)

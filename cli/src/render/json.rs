@@ -6,6 +6,7 @@ use topology::diagnostic::{Fix, Label};
 use topology::source::{Location, Sources};
 
 use super::{Summary, severity_word};
+use crate::failure::{Failure, FailureKind};
 
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic]) -> Value {
     json!({
@@ -50,4 +51,14 @@ fn location(sources: &Sources, location: Location) -> Value {
         "end_column": end.column,
         "bytes": [location.span.start, location.span.end],
     })
+}
+
+/// The document of a command that has failed before it had a result.
+pub(crate) fn failure(failure: &Failure) -> Value {
+    let kind = match failure.kind() {
+        FailureKind::Findings => "findings",
+        FailureKind::Usage => "usage",
+        FailureKind::Environment => "environment",
+    };
+    json!({ "format_version": 1, "error": { "kind": kind, "message": failure.problem(), "help": failure.remedy() } })
 }

@@ -62,6 +62,14 @@ pub fn is_unborn(folder: &Path, revision: &str) -> bool {
         && succeeds(&["symbolic-ref", "--quiet", "HEAD"])
 }
 
+/// A file as it was before the last commit of a revision that changed it.
+pub fn previous_file(folder: &Path, revision: &str, path: &str) -> Option<Vec<u8>> {
+    let output =
+        run(folder, &["rev-list", "--first-parent", "--max-count=1", "--end-of-options", revision, "--", path]);
+    let commit = String::from_utf8(output.ok()?.stdout).ok().filter(|commit| !commit.is_empty())?;
+    file(folder, &format!("{}^", commit.trim()), Path::new(path)).ok()
+}
+
 /// The files that exist at a revision but not in the working tree, relative to the repository root.
 pub fn deleted_files(folder: &Path, revision: &str) -> Result<Vec<String>, Failure> {
     let output =

@@ -27,7 +27,7 @@ pub struct StateQuery<'a> {
     pub until: Option<i64>,
 }
 
-/// The report of `topology query`. Unknown fields of the response are preserved, because the service's runtime may be
+/// The report of `topology processors query`. Unknown fields of the response are preserved, because the service's runtime may be
 /// newer than this crate.
 #[derive(Debug, Serialize)]
 pub struct StateReport {

@@ -58,7 +58,9 @@ pub mod snapshot {
 
 pub mod git {
     pub use crate::git::ancestry::head;
-    pub use crate::git::{Revision, check_revision, deleted_files, file, has_file, is_unborn, working_tree};
+    pub use crate::git::{
+        Revision, check_revision, deleted_files, file, has_file, is_unborn, previous_file, working_tree,
+    };
 }
 
 pub mod offsets {

@@ -57,7 +57,7 @@ pub use self::abandoned::for_migration;
 pub use self::compare::{blocked, compare, declared, goal, schema_findings};
 pub use self::encoding::undo::add_key_risks_of_undo;
 pub use self::inputs::PlanInputs;
-pub use self::partial::{can_precede_remedy, require_matches, select, selectors_of};
+pub use self::partial::{can_precede_remedy, continue_after_problems, require_matches, select, selectors_of};
 pub use self::pipeline::{require_strict, track_revision};
 pub use self::saved::remaining_steps;
 pub use self::state::{
@@ -85,6 +85,8 @@ pub struct PlanRequest<'a> {
     checkout: Option<pipeline::Checkout>,
     /// Whether the caller brings the processors to a savepoint.
     is_for_migration: bool,
+    /// Whether the caller can apply a part of a plan that has problems.
+    can_continue: bool,
 }
 
 /// A plan, and the two states that it compares.
@@ -114,6 +116,7 @@ impl<'a> PlanRequest<'a> {
             selectors: Vec::new(),
             checkout: None,
             is_for_migration: false,
+            can_continue: false,
         }
     }
 
@@ -131,7 +134,7 @@ impl<'a> PlanRequest<'a> {
     /// Fails if `topology plan` would fail for this plan: it has a problem, or a service would refuse its state or lose
     /// results, and the manifest does not allow that.
     pub fn require_deployable(&self, plan: &Plan) -> Result<(), Failure> {
-        if plan.is_blocked() {
+        if !plan.problems.is_empty() {
             return Err(compare::blocked(plan));
         }
         state::refuse_incompatible_state(self.topology, plan)

@@ -247,9 +247,11 @@ pub mod internal {
         everything, for_one_plan, observe, observe_with_claims, ownership_records, placement, replicas,
     };
     pub use crate::engine::ownership::handover::{adopt, release, release_external};
+    pub use crate::engine::plan::left_out::{leave_out_blocked, left_out_steps};
     pub use crate::engine::plan::replicas::{cancel, elect, reassign};
     pub use crate::engine::plan::stakes::unreviewed_losses;
     pub use crate::engine::plan::{plan, plan_with_claims};
+    pub use crate::engine::render::plan_in_full;
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
     pub use crate::engine::undo::undo;
     #[cfg(not(without_facade))]
@@ -282,6 +284,7 @@ pub mod internal {
     pub use crate::resource::subject::observe::declared::declared_version;
     pub use crate::resource::subject::observe::observe_subjects;
     pub use crate::resource::topic::recreate::recreate_topics;
+    pub use crate::resource::topic::risk::KEYS_MOVE;
 
     pub mod contracts {
         pub use crate::resource::subject::contracts::{check, deployment_orders, diagnostics};

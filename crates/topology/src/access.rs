@@ -35,7 +35,7 @@ pub struct Need {
 }
 
 /// The [`reason`](Need::reason) of every ACL of a grant, and of no other.
-const GRANTED: &str = "declared in the manifest";
+pub const GRANTED: &str = "declared in the manifest";
 
 impl Need {
     /// Whether the ACL comes from a grant.

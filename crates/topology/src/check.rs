@@ -1,5 +1,6 @@
 //! Collects the findings of loading and linting a project, and applies the manifest's `allow` entries and lint levels.
 
+mod quiet;
 mod suggested;
 
 use crate::allowance;
@@ -44,6 +45,7 @@ pub fn check_without_levels(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnos
     };
     let was_checked = |code: &str| is_whole && !needs_revision(code) && !is_granted(code);
     findings = allowance::remove_allowed(topology, findings, was_checked);
+    quiet::remove(topology, &loaded.sources, &mut findings);
     topology.damage.blame_untyped_tables(&mut findings);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);

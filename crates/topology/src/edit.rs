@@ -1,4 +1,4 @@
-//! Sets one value in a YAML file, and preserves its comments and the layout of everything else.
+//! Sets or adds values in a YAML file, and preserves its comments and the layout of everything else.
 
 use crate::findings::Findings;
 use crate::internal::editor::index::entry;
@@ -16,18 +16,9 @@ pub(crate) fn set(text: &str, path: &[&str], new: Yaml) -> Option<String> {
         let Kind::Mapping(entries) = mapping.kind() else { return None };
         let rest = &path[depth + 1..];
         let Some((key, value)) = entry(mapping, name) else {
-            let member = ((*name).to_owned(), nested(rest, new));
-            let is_flow = text[start(mapping)..].starts_with('{');
-            return Some(if is_flow {
-                append_flow(text, mapping, entries, member)
-            } else {
-                append_block(text, mapping, member)
-            });
+            return Some(append_to(text, mapping, entries, &[((*name).to_owned(), nested(rest, new))]));
         };
-        let between = text.get(end(key)..start(value)).unwrap_or_default();
-        if value.alias().is_some()
-            || between.lines().any(|line| line.split('#').next().is_some_and(|it| it.contains('&')))
-        {
+        if is_shared(text, key, value) {
             return None;
         }
         if rest.is_empty() || !matches!(value.kind(), Kind::Mapping(_)) {
@@ -40,6 +31,50 @@ pub(crate) fn set(text: &str, path: &[&str], new: Yaml) -> Option<String> {
         mapping = value;
     }
     None
+}
+
+/// The YAML with new members at the end of a mapping, which is created as needed. `None` if an anchor may share it.
+pub(crate) fn append(text: &str, path: &[&str], members: Vec<(String, Yaml)>) -> Option<String> {
+    if members.is_empty() {
+        return Some(text.to_owned());
+    }
+    let tree = syntax::parse(Sources::default().add("", ""), text, &mut Findings::new());
+    let mut mapping = tree.root()?;
+    for name in path {
+        match entry(mapping, name) {
+            Some((key, value)) if is_shared(text, key, value) => return None,
+            Some((_, value)) if matches!(value.kind(), Kind::Mapping(_)) => mapping = value,
+            _ => return set(text, path, Yaml::Map(members)),
+        }
+    }
+    let Kind::Mapping(entries) = mapping.kind() else { return None };
+    Some(append_to(text, mapping, entries, &members))
+}
+
+/// The keys of the value at a path, which are none unless it is a mapping; `None` if the path does not exist.
+pub(crate) fn keys(text: &str, path: &[&str]) -> Option<Vec<String>> {
+    let tree = syntax::parse(Sources::default().add("", ""), text, &mut Findings::new());
+    let value = path.iter().try_fold(tree.root()?, |mapping, name| Some(entry(mapping, name)?.1))?;
+    let Kind::Mapping(entries) = value.kind() else { return Some(Vec::new()) };
+    Some(entries.iter().map(|(key, _)| key.text().to_owned()).collect())
+}
+
+pub(crate) fn has(text: &str, path: &[&str]) -> bool {
+    keys(text, path).is_some()
+}
+
+/// Whether a value is an alias or has an anchor.
+fn is_shared(text: &str, key: Value<'_>, value: Value<'_>) -> bool {
+    let between = text.get(end(key)..start(value)).unwrap_or_default();
+    value.alias().is_some() || between.lines().any(|line| line.split('#').next().is_some_and(|it| it.contains('&')))
+}
+
+fn append_to(text: &str, mapping: Value<'_>, entries: Entries<'_>, members: &[(String, Yaml)]) -> String {
+    if text[start(mapping)..].starts_with('{') {
+        append_flow(text, mapping, entries, members)
+    } else {
+        append_block(text, mapping, members)
+    }
 }
 
 fn nested(path: &[&str], value: Yaml) -> Yaml {
@@ -61,21 +96,24 @@ fn replace(text: &str, key: Value<'_>, old: Value<'_>, new: &Yaml) -> Option<Str
     Some(format!("{before}{}{line}{gap}{}{}", comments.collect::<String>(), new.flow(Style::Manifest), &text[to..]))
 }
 
-fn append_flow(text: &str, mapping: Value<'_>, entries: Entries<'_>, (key, value): (String, Yaml)) -> String {
-    let member = format!("{}: {}", Yaml::Text(key).flow(Style::Manifest), value.flow(Style::Manifest));
+fn append_flow(text: &str, mapping: Value<'_>, entries: Entries<'_>, members: &[(String, Yaml)]) -> String {
+    let flow = |(key, value): &(String, Yaml)| {
+        format!("{}: {}", Yaml::text(key).flow(Style::Manifest), value.flow(Style::Manifest))
+    };
+    let member = members.iter().map(flow).collect::<Vec<_>>().join(", ");
     let last = entries.iter().map(|(_, value)| end(value)).max();
     let (before, after) = text.split_at(last.unwrap_or(start(mapping) + 1));
     if last.is_some() { format!("{before}, {member}{after}") } else { format!("{before} {member} {after}") }
 }
 
-fn append_block(text: &str, mapping: Value<'_>, member: (String, Yaml)) -> String {
+fn append_block(text: &str, mapping: Value<'_>, members: &[(String, Yaml)]) -> String {
     let first = &text[line_start(text, start(mapping))..];
     let indentation = &first[..first.len() - first.trim_start_matches(' ').len()];
-    let added: String = match member {
-        (key, Yaml::Map(entries)) if indentation.is_empty() => {
-            format!("\n\n{key}:\n{}", Yaml::section(&entries).trim_end())
+    let added: String = match members {
+        [(key, Yaml::Map(entries))] if indentation.is_empty() => {
+            format!("\n\n{key}:\n{}", Yaml::section(entries).trim_end())
         }
-        member => Yaml::section(&[member]).lines().map(|line| format!("\n{indentation}{}", &line[2..])).collect(),
+        members => Yaml::section(members).lines().map(|line| format!("\n{indentation}{}", &line[2..])).collect(),
     };
     let last = text[..end(mapping)].trim_end().len();
     let (before, after) = text.split_at(text[last..].find(['\r', '\n']).map_or(text.len(), |length| last + length));

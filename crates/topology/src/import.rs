@@ -22,7 +22,7 @@ mod tools;
 mod selection;
 mod inference;
 pub(crate) mod schemas;
-mod payloads;
+pub(crate) mod payloads;
 mod settings;
 mod services;
 mod connectors;
@@ -33,6 +33,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use ::schema::Format;
+use ::schema::compatibility::Level;
 
 pub use self::clients::FoundAccess;
 pub use self::connectors::FoundConnector;
@@ -40,6 +41,7 @@ pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS};
 
 use self::catalog::Catalog;
 use self::payloads::{Payloads, Remarks, Survey};
+use self::schemas::Existing;
 use crate::grammar::version::ManifestVersion;
 use crate::internal::access::Acl;
 use crate::name::TopologyName;
@@ -54,6 +56,7 @@ pub mod internal {
     pub use crate::import::payloads::{Remarks, Survey};
     pub use crate::import::sample::{HeaderSample, KeyPlacement, SideSample, TopicSample, WriterSchema};
     pub use crate::import::selection::{Omission, Omissions, Patterns};
+    pub use crate::import::settings::setting_text;
     pub use crate::import::standalone::json_key_project;
     pub use crate::import::tools::resembles_internal;
     use crate::import::{Details, Found, Imported, Place, TopologyName, project, unreadable_settings};
@@ -219,7 +222,8 @@ fn project(
     (found, details, survey): (&Found, &Details, &Survey),
     gaps: &Gaps,
 ) -> (Imported, Remarks) {
-    let Payloads { topics: mut payloads, mut schemas, skipped, mut remarks } = Payloads::of(&found.topics, survey);
+    let Payloads { topics: mut payloads, mut schemas, skipped, mut remarks } =
+        Payloads::of(&found.topics, survey, &Existing::default());
     remarks.warnings.retain(|(topic, _)| survey.samples.contains_key(topic));
     let defaults = Defaults::of(found, gaps);
     let mut topics: Vec<(String, Yaml)> = found
@@ -253,7 +257,7 @@ fn project(
     }
     let [producers, consumers] = services::entries(&found.services);
     let sections = [
-        ("defaults", defaults.section()),
+        ("defaults", defaults.section().into_iter().chain(global_level(&survey.catalog)).collect()),
         ("schemas", std::mem::take(&mut schemas.entries)),
         ("topics", topics),
         ("producers", producers),
@@ -261,8 +265,11 @@ fn project(
         ("connectors", connectors),
         ("access", access),
     ];
-    let notes: Vec<_> =
-        remarks.warnings.iter().map(|(topic, text)| (format!("/{topic}"), format!("Review: {text}"))).collect();
+    let notes: Vec<_> = remarks
+        .warnings
+        .iter()
+        .map(|(topic, text)| (format!("/{topic}"), wrapped(&format!("Review: {text}"))))
+        .collect();
     for (key, section) in sections.iter().filter(|(_, section)| !section.is_empty()) {
         let section = Yaml::commented_section(section, if *key == "topics" { &notes } else { &[] });
         write!(text, "\n{key}:\n{section}").expect("writing to a string cannot fail");
@@ -274,6 +281,26 @@ fn project(
     let mut files = schemas.files;
     files.insert("topology.yaml".to_owned(), text);
     (Imported { files, left_out: skipped.into_iter().collect(), unnamed }, remarks)
+}
+
+/// Breaks a comment into lines that fit beside the indentation of a topic.
+fn wrapped(text: &str) -> String {
+    const WIDTH: usize = 115;
+    let mut lines = vec![String::new()];
+    for word in text.split(' ') {
+        match lines.last_mut().filter(|line| line.len() + word.len() <= WIDTH) {
+            Some(line) => *line += &format!("{word} "),
+            None => lines.push(format!("{word} ")),
+        }
+    }
+    lines.iter().map(|line| line.trim_end()).collect::<Vec<_>>().join("\n")
+}
+
+/// The entry of `defaults` for a global compatibility level other than the usual one.
+fn global_level(catalog: &Catalog) -> Option<(String, Yaml)> {
+    let level = catalog.level.filter(|level| *level != Level::Backward)?;
+    let entry = ("global_compatibility".to_owned(), Yaml::Text(level.to_string().to_lowercase()));
+    Some(("schemas".to_owned(), Yaml::Map(vec![entry])))
 }
 
 /// Writes an environment whose address the user must fill in.
@@ -349,7 +376,7 @@ fn number(key: &str, value: u32, default: u32) -> Option<(String, Yaml)> {
     (value != default).then(|| (key.to_owned(), written))
 }
 
-fn settings<'a>(config: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<(String, Yaml)> {
+pub(crate) fn settings<'a>(config: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<(String, Yaml)> {
     let (mut fields, mut others) = (Vec::new(), Vec::new());
     for (key, value) in config {
         let (key, value, has_place) = settings::written(key, value);
@@ -362,7 +389,7 @@ fn settings<'a>(config: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<(
 }
 
 /// The most frequent number; the smallest one if there is a tie.
-fn most_frequent(numbers: impl Iterator<Item = u32>) -> Option<u32> {
+pub(crate) fn most_frequent(numbers: impl Iterator<Item = u32>) -> Option<u32> {
     let mut counts: BTreeMap<u32, usize> = BTreeMap::new();
     numbers.for_each(|number| *counts.entry(number).or_default() += 1);
     counts.into_iter().rev().max_by_key(|(_, count)| *count).map(|(number, _)| number)
@@ -372,31 +399,37 @@ impl Place {
     fn text(&self, connect: Option<&(String, bool)>) -> String {
         match self {
             Self::Written(text) => text.clone(),
-            Self::At { bootstrap_servers, brokers, registry } => {
-                let text = |key: &str, value: &str| (key.to_owned(), Yaml::text(value));
-                let servers = Yaml::List(bootstrap_servers.iter().map(Yaml::text).collect());
-                let cluster = vec![
-                    text("provider", "external"),
-                    ("bootstrap_servers".to_owned(), servers),
-                    text("brokers", &brokers.to_string()),
-                ];
-                let mut environment = vec![("cluster".to_owned(), Yaml::Map(cluster))];
-                let servers = [("registry", "SCHEMA_REGISTRY", registry.as_ref()), ("connect", "CONNECT", connect)];
-                for (key, variable, server) in servers {
-                    let Some((url, has_password)) = server else { continue };
-                    let mut fields = vec![text("url", url)];
-                    if *has_password {
-                        fields.push(text("username", &format!("${{TOPOLOGY_{variable}_USERNAME}}")));
-                        fields.push(text("password", &format!("${{TOPOLOGY_{variable}_PASSWORD}}")));
-                    }
-                    environment.push((key.to_owned(), Yaml::Map(fields)));
-                }
-                format!("environments:\n{}", Yaml::section(&[("live".to_owned(), Yaml::Map(environment))]))
+            Self::At { .. } => {
+                format!("environments:\n{}", Yaml::section(&[("live".to_owned(), self.environment(connect))]))
             }
             Self::Here { brokers: ..=3 } => String::new(),
             Self::Here { brokers } => {
                 format!("environments:\n  local: {{ cluster: {{ provider: embedded, brokers: {brokers} }} }}\n")
             }
         }
+    }
+
+    /// The entry of an environment at these addresses. It is empty for any other kind of place.
+    pub(crate) fn environment(&self, connect: Option<&(String, bool)>) -> Yaml {
+        let Self::At { bootstrap_servers, brokers, registry } = self else { return Yaml::Map(Vec::new()) };
+        let text = |key: &str, value: &str| (key.to_owned(), Yaml::text(value));
+        let servers = Yaml::List(bootstrap_servers.iter().map(Yaml::text).collect());
+        let cluster = vec![
+            text("provider", "external"),
+            ("bootstrap_servers".to_owned(), servers),
+            text("brokers", &brokers.to_string()),
+        ];
+        let mut environment = vec![("cluster".to_owned(), Yaml::Map(cluster))];
+        let servers = [("registry", "SCHEMA_REGISTRY", registry.as_ref()), ("connect", "CONNECT", connect)];
+        for (key, variable, server) in servers {
+            let Some((url, has_password)) = server else { continue };
+            let mut fields = vec![text("url", url)];
+            if *has_password {
+                fields.push(text("username", &format!("${{TOPOLOGY_{variable}_USERNAME}}")));
+                fields.push(text("password", &format!("${{TOPOLOGY_{variable}_PASSWORD}}")));
+            }
+            environment.push((key.to_owned(), Yaml::Map(fields)));
+        }
+        Yaml::Map(environment)
     }
 }

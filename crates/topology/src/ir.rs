@@ -37,6 +37,7 @@ mod hosting;
 mod wire;
 mod unknown_fields;
 mod protobuf_form;
+mod apply_defaults;
 mod headers;
 mod package;
 mod version;
@@ -80,6 +81,7 @@ pub use crate::setting_kind::SettingKind;
 pub(crate) use access::overrides::{AccessOverride, EnvironmentAccess};
 pub use access::{Access, Grant, Granted};
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
+pub use apply_defaults::{ApplyDefaults, NewerVersions, OnProblem, RemovedAccess};
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
 };
@@ -105,6 +107,7 @@ pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
 #[cfg(not(without_facade))]
 pub(crate) use expressions::mapped;
+pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
@@ -116,7 +119,6 @@ pub use language::Language;
 pub(crate) use language::Library;
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
-pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use lints::{Lint, LintLevel, Lints};
 pub use namespace::Namespace;
 pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
@@ -199,6 +201,10 @@ pub struct Topology {
     pub(crate) service_defaults: ServiceDefaults,
     /// The form in which Protobuf files are registered.
     pub(crate) protobuf_form: ProtobufForm,
+    /// The compatibility level of subjects that declare none, if the manifest states it.
+    pub(crate) global_compatibility: Option<schema::compatibility::Level>,
+    /// What `apply` does without being asked.
+    pub apply_defaults: ApplyDefaults,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
     /// The declarations under `connectors`; see [`Topology::connectors`].

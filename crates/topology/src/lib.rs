@@ -49,6 +49,7 @@
 //!    * [`fix`]: applies the fixes that are safe.
 //!    * `edit`: sets a value in a YAML file.
 //!    * [`pull`]: copies the schemas of external topics from a registry.
+//!    * `reimport`: adds the topics and overrides of a cluster to a manifest.
 //!    * `upgrade`: moves a manifest to the newest version.
 //! 9. **Released API**
 //!    * `facade`: the public types that show the IR, and the functions that take them; `shared`: one field of that type.
@@ -87,6 +88,7 @@ mod allowance;
 mod levels;
 pub mod explain;
 mod check;
+mod causes;
 
 pub mod import;
 pub mod convert;
@@ -95,6 +97,7 @@ pub mod json_schema;
 pub mod fix;
 mod edit;
 pub mod pull;
+mod reimport;
 mod upgrade;
 
 /// For the crates of this workspace. It may change in any release.
@@ -111,11 +114,13 @@ pub mod internal {
     pub mod load;
     pub mod editor;
 
+    pub use crate::causes::by_cause;
     pub use crate::check::{check, check_on, check_without_levels};
     #[cfg(not(without_facade))]
     pub use crate::facade::bridge;
     pub use crate::levels::{as_configured, denies_any, is_denied, with_levels};
     pub use crate::lint::lint;
+    pub use crate::reimport::{Additions, Extended, ExtensionError, extend};
     pub use crate::shared::{SharedTopology, share, unshare};
     pub use crate::upgrade::{KeptDefault, Upgrade, UpgradeError, upgrade};
 }

@@ -128,7 +128,8 @@ fn resolve_with(
     let defaults =
         root.get("defaults").and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
     let service_defaults = versioned_defaults::services(defaults.as_ref(), version.value, findings);
-    let protobuf_form = versioned_defaults::protobuf_form(defaults.as_ref(), version.value, findings);
+    let (protobuf_form, global_compatibility) = versioned_defaults::schemas(defaults.as_ref(), version.value, findings);
+    let apply_defaults = versioned_defaults::apply(defaults.as_ref(), version.value, findings);
     let internal_retention = defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default();
     let defaults = topic::defaults(defaults.as_ref(), findings);
     let connectors = roots.section("connectors", "connector", findings);
@@ -191,6 +192,8 @@ fn resolve_with(
         lints: lints::resolve(&root, &version, project.rules, findings),
         service_defaults,
         protobuf_form,
+        global_compatibility,
+        apply_defaults,
         services: services.list,
         connectors: connectors.list,
         layers: Arc::new(Layers {

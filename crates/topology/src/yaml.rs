@@ -8,7 +8,7 @@ use serde_json::Value;
 pub use self::reader::read;
 use crate::syntax::UNRESOLVED_TAG;
 
-/// The maximum line width for a mapping in flow style.
+/// The maximum line width for a mapping or a list in flow style.
 const WIDTH: usize = 120;
 
 /// A YAML document for other tools, which `Display` writes in block style.
@@ -138,8 +138,10 @@ impl Style {
         match (self, value) {
             (Self::Export, Yaml::Map(entries)) => !entries.is_empty(),
             (Self::Export, Yaml::List(items)) => !items.is_empty(),
-            (_, Yaml::Map(_)) => column + value.flow(self).len() > WIDTH,
-            (_, Yaml::List(items)) => items.iter().any(|item| matches!(item, Yaml::Map(_) | Yaml::Unresolved(_))),
+            (_, Yaml::List(items)) if items.iter().any(|item| matches!(item, Yaml::Map(_) | Yaml::Unresolved(_))) => {
+                true
+            }
+            (_, Yaml::Map(_) | Yaml::List(_)) => column + value.flow(self).len() > WIDTH,
             _ => false,
         }
     }
@@ -210,9 +212,10 @@ impl Writer<'_> {
     fn item(&mut self, item: &Yaml, pointer: &str, indent: usize) {
         self.comments(pointer, indent);
         let begin = self.out.len();
-        match self.style {
-            Style::Export => self.block(item, pointer, indent + 2),
-            Style::Manifest => self.line(indent + 2, &item.flow(self.style)),
+        if self.style == Style::Export || self.style.is_nested(item, indent + 2) {
+            self.block(item, pointer, indent + 2);
+        } else {
+            self.line(indent + 2, &item.flow(self.style));
         }
         // The dash goes on the item's first line that is not a comment.
         let lines = self.out[begin..].split_inclusive('\n');

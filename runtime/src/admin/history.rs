@@ -1,4 +1,4 @@
-//! Replays the events of aggregates, for `topology history` and `topology aggregates`.
+//! Replays the events of aggregates, for `topology aggregates history` and `topology aggregates`.
 //!
 //! The process applies the events with the decider that it was built with, and writes nothing except in a rebuild. You
 //! can therefore check a changed decider against the existing events before any instance runs it.

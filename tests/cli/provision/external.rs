@@ -124,7 +124,7 @@ fn a_topic_that_becomes_external_is_released_and_never_deleted() {
     team.expect(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
     team.expect(DESTROY, 0, &["Nothing to destroy"]);
     team.declare(&ORDERS.replace("1d", "2d"));
-    team.expect(&["plan"], 0, &["risk: This manifest does not own topic orders", "`external: true`"]);
+    team.expect(&["plan"], 0, &["risk: This manifest does not own it", "`external: true`"]);
 }
 
 #[test]
@@ -219,8 +219,7 @@ fn a_markdown_plan_is_a_review_comment_of_limited_size() {
     let args = ["plan", "--format", "markdown", "--detailed-exitcode"];
     let comment = binary::run(owner.folder(), &args).expect_code(2).stdout;
     assert!(comment.starts_with("<!-- topology-plan: sales one -->\n"), "{comment}");
-    let parts =
-        ["#### Risks", "manifest reports: orders", "Service `billing`: reads `orders`", "```diff\n~ topic orders"];
+    let parts = ["```diff\n~ topic orders", "! risk:", "manifest reports: orders", "Service `billing`: reads `orders`"];
     let positions = parts.map(|part| comment.find(part));
     assert!(positions[0].is_some() && positions.is_sorted(), "{comment}");
 

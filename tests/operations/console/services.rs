@@ -122,7 +122,7 @@ fn the_events_of_an_entity_are_listed_without_the_code_of_the_aggregate() {
     let own = records.iter().filter(|record| record["key"] == "ada");
     assert_eq!(listed, own.map(|record| (record["offset"].clone(), record["value"].clone())).collect::<Vec<_>>());
     assert_eq!(listed.len(), 2, "{history:#}");
-    console.wait_for_text("/services/account?id=ada", "topology history account ada");
+    console.wait_for_text("/services/account?id=ada", "topology aggregates history account ada");
     console.wait_for_text("/services/account?id=%3Cb%3E", "No events.");
     console.wait_for_text("/processors", "aggregate");
     assert_eq!(console.get("/api/services/billing/events?id=ada", None).0, 404);

@@ -28,7 +28,7 @@ fn mixed_and_unreadable_records_are_bytes_with_a_warning() {
     for (topic, reason) in topics.into_iter().zip(reasons) {
         assert_eq!(project.topic(topic)["value"], "bytes");
         assert_contains(&project.output, &[&format!("warning: topic `{topic}`: `value` is `bytes`, because {reason}")]);
-        assert_contains(&project.read("topology.yaml"), &[reason]);
+        assert_contains(&project.read("topology.yaml").replace("\n  #", ""), &[reason]);
     }
     assert_eq!(project.names("schemas").len(), 3, "the subjects are declared without their topics");
 }
@@ -85,7 +85,7 @@ fn a_principal_without_read_gets_only_the_types_that_subjects_determine() {
     assert_eq!(project.topic("orders")["value"], "order");
     assert_eq!(project.topic("transfers")["value"], "bytes");
 
-    let warning = "imported for the whole cluster: ACLs\n";
+    let warning = "skipped the ACLs, users and quotas that the patterns do not select: 1\n";
     assert!(!project.output.contains(warning), "{}", project.output);
     assert_contains(&existing.import(&["--include", "orders"]).output, &[warning]);
 }

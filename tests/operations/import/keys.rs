@@ -88,7 +88,7 @@ fn a_type_header_is_declared_only_if_all_values_agree() {
     let project = existing.import(&[]);
     let headers = ["same", "several", "some"].map(|topic| project.topic(topic)["headers"].clone());
     assert_eq!(headers, [json!({ "__TypeId__": "a.Order" }), json!(null), json!(null)]);
-    assert_eq!(project.output.matches("differ in the header `__TypeId__`").count(), 2, "{}", project.output);
+    assert_contains(&project.output, &["`several`, `some`: its records differ in the header `__TypeId__`"]);
 }
 
 #[test]
@@ -104,7 +104,6 @@ fn the_keys_of_librdkafka_stay_in_their_partitions() {
     assert_eq!(project.topic("members")["partitioner"], "crc32");
     assert!(project.topic("empty")["partitioner"].is_null());
     assert!(!project.read("topology.yaml").contains("murmur2"));
-    project.edit("members: { key: bytes", "members: { key: string");
     let plan = || project.run(&["plan"]).expect_code(0).transcript();
     assert!(!plan().contains("other partitions"), "{}", plan());
     let is_moved = |key: &&String| partition_of(key.as_bytes(), 2) != crc32_partition_of(key.as_bytes(), 2);

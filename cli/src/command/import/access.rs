@@ -1,9 +1,13 @@
 //! Collects the ACLs, users and quotas of a cluster for a manifest.
 
+use std::collections::BTreeSet;
+
 use provision::observed::{ObservedAccess, ObservedClients, Reply};
+use topology::import::internal::Patterns;
 use topology::import::{Details, FoundAccess};
 use topology::internal::access::Acl;
 
+use crate::args::ImportProjectArgs;
 use crate::terminal::Terminal;
 
 /// Everything that could be described; the rest is reported as skipped.
@@ -22,22 +26,35 @@ pub(super) fn found(
     (FoundAccess { users, quotas, ..FoundAccess::default() }, acls)
 }
 
-/// Warns of the resources that are imported regardless of `--include` and `--exclude`.
-pub(super) fn report_unfiltered(access: &FoundAccess, details: &Details, terminal: Terminal) {
-    let counts = [
-        ("ACLs", details.acls.len()),
-        ("users", access.users.len()),
-        ("quotas", access.quotas.len()),
-        ("connectors", details.connectors.len()),
-    ];
-    let kinds: Vec<&str> = counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, _)| kind).collect();
-    if !kinds.is_empty() {
-        terminal.report(&format!(
-            "warning: `--include` and `--exclude` select only topics and subjects, so these are imported for the whole \
-             cluster: {}\n    help: remove those of other teams from the manifest before `topology adopt` claims them",
-            kinds.join(", ")
-        ));
+/// Removes the access that `--include` and `--exclude` do not select. `topics` are those of the cluster.
+/// Returns what it has skipped of the principals that keep some ACLs, each with the reason.
+pub(super) fn select(
+    args: &ImportProjectArgs,
+    topics: &BTreeSet<String>,
+    (access, details): (&mut FoundAccess, &mut Details),
+    terminal: Terminal,
+) -> Vec<(String, String)> {
+    if args.include.is_empty() && args.exclude.is_empty() {
+        return Vec::new();
     }
+    let patterns = Patterns { include: args.include.clone(), exclude: args.exclude.clone() };
+    let all = details.acls.clone();
+    let omitted = patterns.select_access(topics, access, &mut details.acls);
+    if omitted > 0 {
+        terminal.info(&format!("skipped the ACLs, users and quotas that the patterns do not select: {omitted}"));
+    }
+    if !details.connectors.is_empty() {
+        terminal.report(
+            "warning: `--include` and `--exclude` do not select connectors, so all are imported\n    \
+             help: remove those of other teams from the manifest before `topology adopt` claims them",
+        );
+    }
+    let kept: BTreeSet<&Acl> = details.acls.iter().collect();
+    let principals: BTreeSet<&String> = kept.iter().map(|acl| &acl.principal).collect();
+    let partial =
+        all.iter().filter(|acl| !kept.contains(acl)).map(|acl| &acl.principal).filter(|it| principals.contains(it));
+    let why = "the patterns do not select all of its topics";
+    partial.collect::<BTreeSet<_>>().iter().map(|who| (format!("some ACLs of {who}"), why.to_owned())).collect()
 }
 
 fn or_skipped<T: Default>(reply: Reply<T>, kind: &str, terminal: Terminal) -> T {

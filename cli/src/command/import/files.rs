@@ -23,11 +23,11 @@ const MANIFEST: &str = "topology.yaml";
 /// Imports the files of a tool, or those of Kafka Connect for `None`.
 pub(super) fn run(tool: Option<Tool>, args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
-    let name = match &args.to {
+    let name = match &args.output {
         Some(folder) => scaffold::name_for(folder)?,
         None => name_of_this_folder()?,
     };
-    let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
+    let folder = args.output.clone().unwrap_or_else(|| PathBuf::from("."));
     let implicit = if tool == Some(Tool::Terraform) { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let conversion = match tool {
@@ -79,7 +79,7 @@ fn name_of_this_folder() -> Result<TopologyName, Failure> {
     let joined = last.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     joined.trim_matches('-').parse().map_err(|_| {
         Failure::usage("the name of the current directory is not a valid topology name")
-            .help("choose another directory with `--to DIR`")
+            .help("choose another directory with `--output DIR`")
     })
 }
 
@@ -109,7 +109,7 @@ fn refuse_overwrite(folder: &Path, converted: &Converted) -> Result<(), Failure>
         let Some(known) = disk::read(&folder.join(path))? else { continue };
         if path == MANIFEST || !is_same(&known, text) {
             return Err(Failure::usage(format!("`{path}` already exists; nothing was written"))
-                .help("choose a new directory with `--to DIR`"));
+                .help("choose a new directory with `--output DIR`"));
         }
     }
     Ok(())

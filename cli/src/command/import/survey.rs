@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use operate::internal::import;
 use provision::Connection;
+use provision::claims::Claimed;
 use provision::plan::is_internal;
 use topology::import::FoundTopic;
 use topology::import::internal::{Catalog, Omission, Pattern, Patterns, Remarks, Survey, resembles_internal};
@@ -13,8 +13,8 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::terminal::Terminal;
 
-/// Removes the topics that are not imported, and samples the others. Also returns why each topic was removed.
-pub(super) fn take(
+/// Removes the topics that are not imported, and returns why. The survey has no samples yet.
+pub(super) fn select(
     args: &ImportProjectArgs,
     connection: &Connection,
     topics: &mut BTreeMap<String, FoundTopic>,
@@ -31,10 +31,16 @@ pub(super) fn take(
         }
         let patterns = Patterns { include: args.include.clone(), exclude: args.exclude.clone() };
         let mut omitted = patterns.omissions(topics, &catalog, &applications);
+        // A type that a manifest already owns is only referenced.
+        if omitted.subjects.values().any(|why| *why == Omission::Unneeded) {
+            let owners = provision::internal::ownership_records(connection).await.unwrap_or_default().log;
+            for (name, why) in omitted.subjects.iter_mut().filter(|(_, why)| **why == Omission::Unneeded) {
+                *why = owners.owner_of(&Claimed::Subject(name.clone())).map_or(*why, |_| Omission::Excluded);
+            }
+        }
         omitted.topics.retain(|name, why| matches!(why, Omission::Tool(_)) || !is_internal(name));
         topics.retain(|name, _| !is_internal(name) && !omitted.topics.contains_key(name));
-        let samples = import::sample(connection, topics, &catalog).await;
-        Ok((Survey { catalog, samples, omitted: omitted.subjects }, omitted.topics))
+        Ok((Survey { catalog, samples: BTreeMap::new(), omitted: omitted.subjects }, omitted.topics))
     }))
 }
 
@@ -98,8 +104,15 @@ pub(super) fn report_warnings(survey: &Survey, remarks: &Remarks, terminal: Term
             topics.join(", ")
         ));
     }
+    let mut by_text: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (topic, warning) in &remarks.warnings {
-        terminal.report(&format!("warning: topic `{topic}`: {warning}"));
+        by_text.entry(warning).or_default().push(format!("`{topic}`"));
+    }
+    let mut by_text = Vec::from_iter(by_text);
+    by_text.sort_by(|(_, one), (_, other)| one.cmp(other));
+    for (warning, topics) in by_text {
+        let noun = if topics.len() == 1 { "topic" } else { "each of the topics" };
+        terminal.report(&format!("warning: {noun} {}: {warning}", topics.join(", ")));
     }
     for topic in survey.samples.keys().filter(|name| resembles_internal(name)) {
         terminal.info(&format!("note: imported `{topic}`; if a stream processor manages it, use `--exclude {topic}`"));

@@ -14,7 +14,7 @@ use crate::baseline;
 use crate::command::Scope;
 use crate::failure::Failure;
 use crate::project::Project;
-use crate::terminal::Terminal;
+use crate::terminal::{Terminal, Verbosity};
 
 pub(super) struct PlanFindings<'p> {
     project: &'p Project,
@@ -78,29 +78,24 @@ impl<'p> PlanFindings<'p> {
             None => topology.environment(None).map(|default| default.name.clone()),
         };
         let Some(environment) = environment else { return };
-        let (all, name) = (self.all(), &topology.name.value);
-        let comment = if self.project.has_errors() {
-            self.for_markdown(&all).without_plan(name, &environment)
-        } else {
-            self.for_markdown(&all).without_cluster(name, &environment)
-        };
-        scope.terminal.result(&comment);
+        self.show_comment(scope.terminal, |findings| {
+            if self.project.has_errors() {
+                findings.without_plan(&topology.name.value, &environment)
+            } else {
+                findings.without_cluster(&topology.name.value, &environment)
+            }
+        });
     }
 
-    /// Every finding; those about changes come first.
-    pub(super) fn all(&self) -> Vec<Diagnostic> {
-        [
-            &self.since_revision[..],
-            &self.since_registered,
-            &self.allowed,
-            &self.project.diagnostics,
-            &self.invalid_tests,
-        ]
-        .concat()
-    }
-
-    pub(super) fn for_markdown<'a>(&'a self, diagnostics: &'a [Diagnostic]) -> Findings<'a> {
-        Findings { sources: &self.sources, diagnostics, revision: self.args.against.as_deref() }
+    /// Prints the comment that `write` makes of the findings. Those that the revision has too are only counted.
+    pub(super) fn show_comment(&self, terminal: Terminal, write: impl FnOnce(Findings<'_>) -> String) {
+        let (revision, mut linted) = (self.args.against.as_deref(), self.project.diagnostics.clone());
+        let against = revision.filter(|_| terminal.verbosity < Verbosity::Verbose);
+        let omitted = against.and_then(|revision| baseline::omit_old_findings(self.project, revision, &mut linted));
+        let all =
+            [&self.since_revision[..], &self.since_registered, &self.allowed, &linted, &self.invalid_tests].concat();
+        let comment = write(Findings { sources: &self.sources, diagnostics: &all, revision });
+        terminal.result(&(comment + &omitted.map(|sentence| sentence + "\n").unwrap_or_default()));
     }
 
     /// Fails if the comparison with the revision has an error, as `lint --against` does.

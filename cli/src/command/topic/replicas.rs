@@ -1,6 +1,5 @@
 //! `topic elect`, `topic reassign` and `topic reassignments`: leader elections and partition reassignments.
 
-use operate::internal::plan;
 use operate::internal::replicas::{self, ReplicaOperation};
 use provision::render::ids;
 
@@ -14,20 +13,20 @@ use crate::table::Table;
 use crate::{planning, reports};
 
 pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let ElectArgs { topics, dry_run, execution } = args;
-    Request { operation: ReplicaOperation::Elect, topics, dry_run, execution }.run(scope)
+    let ElectArgs { topics, execution } = args;
+    Request { operation: ReplicaOperation::Elect, topics, execution }.run(scope)
 }
 
 pub(super) fn reassign(args: ReassignArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let ReassignArgs { topics, brokers, throttle, dry_run, execution } = args;
+    let ReassignArgs { topics, brokers, throttle, execution } = args;
     let operation = ReplicaOperation::Reassign { brokers: brokers.into_iter().collect(), throttle: throttle.rate() };
-    Request { operation, topics, dry_run, execution }.run(scope)
+    Request { operation, topics, execution }.run(scope)
 }
 
 pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let ReassignmentsArgs { topics, cancel, dry_run, execution } = args;
+    let ReassignmentsArgs { topics, cancel, execution } = args;
     if cancel {
-        return Request { operation: ReplicaOperation::Cancel, topics, dry_run, execution }.run(scope);
+        return Request { operation: ReplicaOperation::Cancel, topics, execution }.run(scope);
     }
     let context = Session::open(scope, &execution.endpoints)?.context;
     let topics: Vec<String> = topics.iter().map(|name| context.topic_named(name)).collect();
@@ -50,13 +49,12 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
 struct Request {
     operation: ReplicaOperation,
     topics: Vec<String>,
-    dry_run: bool,
     execution: ExecutionArgs,
 }
 
 impl Request {
     fn run(self, scope: &Scope) -> Result<ExitStatus, Failure> {
-        let Self { operation, topics, dry_run, execution } = self;
+        let Self { operation, topics, execution } = self;
         let Session { context, target, .. } = Session::open(scope, &execution.endpoints)?;
         let topics = topics.iter().map(|name| context.topic_named(name)).collect();
         let plan = operate::internal::replicas::plan_for(
@@ -73,10 +71,6 @@ impl Request {
             return Ok(ExitStatus::Clean);
         }
         let plan = planning::finish(plan, &context.connection, &target, scope.terminal)?;
-        if dry_run {
-            planning::show(&plan, execution.format, scope.terminal);
-            return if plan.is_blocked() { Err(plan::blocked(&plan)) } else { Ok(ExitStatus::Clean) };
-        }
         let (question, command) = match operation {
             ReplicaOperation::Elect => ("Elect these leaders?", "topology topic elect"),
             ReplicaOperation::Reassign { .. } => ("Reassign these partitions?", "topology topic reassign"),

@@ -6,6 +6,12 @@ use provision::Plan;
 use provision::claims::Claimed;
 use topology::internal::ir::{Granted, Side, Topology};
 
+/// How many topics a line names for each verb.
+const TOPICS_SHOWN: usize = 4;
+
+/// The topics of a service or a principal, by what it does with them.
+type Uses = BTreeMap<&'static str, BTreeSet<String>>;
+
 /// One line of text for each affected service and principal.
 #[derive(Debug)]
 pub struct Affected {
@@ -18,7 +24,7 @@ pub struct Affected {
 pub fn list(topology: &Topology, plan: &Plan) -> Affected {
     let changed = plan.changed_resources();
     let topics = changed_topics(topology, &changed);
-    let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut affected: BTreeMap<String, Uses> = BTreeMap::new();
     for service in &topology.services {
         let reads = service.reads().map(|topic| ("reads", topology[topic.value].name.to_string()));
         let writes = service.writes_with_dead_letters().map(|topic| ("writes", topology[topic.value].name.to_string()));
@@ -26,7 +32,7 @@ pub fn list(topology: &Topology, plan: &Plan) -> Affected {
         let internal = internal.chain(topology.failure_topics(service).into_iter().map(|topic| topic.name));
         let uses = reads.chain(writes).chain(internal.map(|name| ("uses", name.to_string())));
         for (verb, topic) in uses.filter(|(_, topic)| topics.contains(topic.as_str())) {
-            affected.entry(format!("Service `{}`", service.name)).or_default().insert(format!("{verb} `{topic}`"));
+            affected.entry(format!("Service `{}`", service.name)).or_default().entry(verb).or_default().insert(topic);
         }
     }
     for connector in topology.existing_connectors() {
@@ -37,24 +43,43 @@ pub fn list(topology: &Topology, plan: &Plan) -> Affected {
                 affected
                     .entry(format!("Connector `{}`", connector.name))
                     .or_default()
-                    .insert(format!("{verb} `{topic}`"));
+                    .entry(verb)
+                    .or_default()
+                    .insert(topic.to_owned());
             }
         }
     }
     let services = phrases(std::mem::take(&mut affected));
     for (principal, topic) in granted(topology, &topics) {
-        affected.entry(format!("Principal `{principal}`")).or_default().insert(format!("has access to `{topic}`"));
+        affected
+            .entry(format!("Principal `{principal}`"))
+            .or_default()
+            .entry("has access to")
+            .or_default()
+            .insert(topic.to_owned());
     }
     for claimed in &changed {
         if let Claimed::Right(acl) = claimed {
-            affected.entry(format!("Principal `{}`", acl.principal)).or_default().insert("its ACLs change".into());
+            affected.entry(format!("Principal `{}`", acl.principal)).or_default().entry("its ACLs change").or_default();
         }
     }
     Affected { services, principals: phrases(affected) }
 }
 
-fn phrases(affected: BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
-    affected.into_iter().map(|(who, how)| format!("{who}: {}", Vec::from_iter(how).join(", "))).collect()
+fn phrases(affected: BTreeMap<String, Uses>) -> Vec<String> {
+    let phrase = |(verb, topics): (&str, BTreeSet<String>)| {
+        let names: Vec<String> = topics.iter().take(TOPICS_SHOWN).map(|topic| format!(" `{topic}`")).collect();
+        let more = if topics.len() > names.len() {
+            format!(" and {} more", topics.len() - names.len())
+        } else {
+            String::new()
+        };
+        format!("{verb}{}{more}", names.join(","))
+    };
+    affected
+        .into_iter()
+        .map(|(who, how)| format!("{who}: {}", how.into_iter().map(phrase).collect::<Vec<_>>().join(", ")))
+        .collect()
 }
 
 /// The topics that the plan changes, directly or through one of their subjects.

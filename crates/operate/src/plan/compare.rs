@@ -5,7 +5,7 @@ use provision::internal::{Desired, Observed, Selection, denied_schema_changes, f
 use provision::plan::{Change, Notice};
 use provision::{Connection, Plan};
 use topology::Diagnostic;
-use topology::internal::ir::Topology;
+use topology::internal::ir::{ApplyDefaults, Payload, Topology};
 use topology::platform::Platform;
 use topology::source::Sources;
 
@@ -35,6 +35,8 @@ pub fn goal(request: &PlanRequest<'_>) -> Desired {
     };
     let goal = if let Some(subjects) = &request.purge { goal.purging(subjects.clone()) } else { goal };
     Desired {
+        // The old instances of a migration still need their access and their schemas.
+        defaults: if request.is_for_migration { ApplyDefaults::default() } else { goal.defaults },
         origin: Some(origin),
         environment: Some(provision::internal::desired_environment(topology, environment)),
         ..goal
@@ -79,7 +81,10 @@ pub(super) async fn observe_and_plan(
     let mut plan = provision::internal::plan_with_claims(&aligned, &observed, &claims);
     drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
-    plan.problems.extend(denied_schema_changes(topology, desired, &observed));
+    let denied = denied_schema_changes(topology, desired, &observed);
+    // These problems are lint errors, which stop everything.
+    let can_continue = request.can_continue && denied.is_empty();
+    plan.problems.extend(denied);
     plan.notices.retain(|notice| !offers_declared_group(topology, notice));
     let mut marks = state::RefusalMarks::default();
     if let Some(tails) = tails {
@@ -103,6 +108,7 @@ pub(super) async fn observe_and_plan(
                 .await;
         }
     }
+    remove_risks_about_missing_keys(topology, &mut plan);
     let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);
     if is_strimzi && plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_))) {
         plan.notices.push(Notice::AclsOfStrimzi);
@@ -110,6 +116,10 @@ pub(super) async fn observe_and_plan(
     provision::measure(connection, &mut plan).await?;
     if let Some(selection) = &selection {
         partial::restrict(request, selection, &mut plan, &mut marks);
+    }
+    if can_continue && !plan.problems.is_empty() {
+        let also_blocked = partial::of_blocked_processors(topology, &plan);
+        provision::internal::leave_out_blocked(&mut plan, (topology, desired, &observed), also_blocked);
     }
     let mut target = provision::Target::new(None, connection);
     target.ancestry = pipeline::ancestry(request, &observed, &plan);
@@ -137,11 +147,23 @@ fn forget_unselected(observed: &mut Observed, selection: Option<&Selection>) {
     registry.subjects.retain(|name, _| selection.resources().contains(&Claimed::Subject(name.to_string())));
 }
 
-/// The error for a plan that is blocked by problems.
+/// Added partitions move keys, so they are no risk for a topic with `key: none`.
+fn remove_risks_about_missing_keys(topology: &Topology, plan: &mut Plan) {
+    for step in &mut plan.steps {
+        let Change::AddPartitions(change) = &step.change else { continue };
+        if topology.topics.iter().any(|topic| topic.name == change.topic && topic.key.value == Payload::Nothing) {
+            step.risks.retain(|risk| !provision::internal::KEYS_MOVE.contains(&risk.as_str()));
+        }
+    }
+}
+
+/// The error for a plan that has problems.
 pub fn blocked(plan: &Plan) -> Failure {
     let count = plan.problems.len();
     let problems = if count == 1 { "problem" } else { "problems" };
-    Failure::findings(format!("nothing can be applied, because the plan has {count} {problems}"))
+    let effect =
+        if plan.is_blocked() { "nothing can be applied" } else { "only a part of the manifest can be applied" };
+    Failure::findings(format!("{effect}, because the plan has {count} {problems}"))
         .help("resolve the problems that the plan lists, then plan again")
 }
 

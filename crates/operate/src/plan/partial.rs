@@ -1,4 +1,4 @@
-//! Limits a request to the resources of `--target`.
+//! Limits a request to the resources of `--target`, or to those that its problems do not block.
 //!
 //! `provision` limits the steps. This module limits the checks of processors, which apply to a processor only if one of
 //! its internal topics or ACLs is selected.
@@ -10,7 +10,7 @@ use provision::claims::Claimed;
 use provision::internal::{Desired, Selection, Selector};
 use provision::plan::{Change, Notice};
 use provision::{Connection, Plan};
-use topology::internal::ir::{Service, Topology};
+use topology::internal::ir::{OnProblem, Service, Topology};
 
 use super::state::RefusalMarks;
 use super::{PlanReport, PlanRequest};
@@ -19,6 +19,27 @@ use crate::failure::Failure;
 /// Limits the plans of a request to these resources and their dependencies, unless the list is empty.
 pub fn select(request: &mut PlanRequest<'_>, selectors: Vec<Selector>) {
     request.selectors = selectors;
+}
+
+/// Lets the plans of a request leave out the steps that their problems block, unless the manifest has `on_problem: stop`.
+pub fn continue_after_problems(request: &mut PlanRequest<'_>) {
+    request.can_continue = request.topology.apply_defaults.on_problem == OnProblem::Continue;
+}
+
+/// The internal topics and the ACLs of the processors that use a topic with a problem.
+pub(super) fn of_blocked_processors(topology: &Topology, plan: &Plan) -> Vec<Claimed> {
+    let paths = plan.problems.iter().filter_map(|problem| problem.about.strip_prefix("topic/"));
+    let topics: Vec<&str> = paths.map(|path| path.split_once('/').map_or(path, |(name, _)| name)).collect();
+    let mut blocked = Vec::new();
+    for (service, _) in topology.processors().filter(|(it, _)| topics.iter().any(|topic| uses(topology, it, topic))) {
+        blocked.extend(topology.flow_topics(service).iter().map(|topic| Claimed::Topic(topic.name.to_string())));
+        let principal = topology.principal(service);
+        blocked.extend(plan.steps.iter().filter_map(|step| match &step.change {
+            Change::GrantRight(acl) if acl.principal == principal.as_str() => Some(Claimed::Right(acl.clone())),
+            _ => None,
+        }));
+    }
+    blocked
 }
 
 /// The selectors with which a plan was made.

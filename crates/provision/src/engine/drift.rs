@@ -185,7 +185,7 @@ fn with_differences(fate: Option<Fate>, mut differences: BTreeMap<String, Overri
 }
 
 /// `None` if the resource matches its last applied state or the current manifest and has not failed, or could not be read.
-fn applied_state_drift(
+pub(super) fn applied_state_drift(
     claimed: &Claimed,
     applied: Option<&Applied>,
     declared: Option<&Applied>,

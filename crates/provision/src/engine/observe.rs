@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 
 use schema::internal::CollectMap as _;
+use topology::internal::ir::NewerVersions;
 use topology::name::TopicName;
 
 use super::order;
@@ -71,6 +72,10 @@ fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observat
             Client::of(endpoint, connection)?.inherit_versions(desired, &mut observed).await?;
         }
         observe_removed_subjects(connection, desired, &mut observed, &mut claims).await?;
+        let deletes_newer = desired.defaults.newer_versions == NewerVersions::Delete && observed.registry.is_some();
+        if let Some(endpoint) = connection.registry.as_ref().filter(|_| deletes_newer) {
+            Client::of(endpoint, connection)?.add_newer_versions(desired, &mut observed).await?;
+        }
         order::observe_servers(connection, desired, (&mut observed, &mut claims)).await?;
         Ok((observed, claims))
     })

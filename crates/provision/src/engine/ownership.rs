@@ -5,6 +5,8 @@
 
 mod conflicts;
 mod removal;
+mod withdrawal;
+mod manual_changes;
 mod purge;
 mod records;
 pub(crate) mod handover;
@@ -21,6 +23,7 @@ mod store;
 use std::collections::BTreeSet;
 
 use topology::internal::access::Acl;
+use topology::internal::ir::OnProblem;
 
 use self::lineage::Lineage;
 use crate::model::packing::SharedMap;
@@ -63,12 +66,15 @@ pub(crate) fn compare(
     let Some(view) = Ownership::of(desired, observed, claims) else { return Vec::new() };
     view.respect_other_owners(findings);
     view.protect(findings);
+    view.mark_manual_changes(findings);
     view.handle_removed(findings);
+    view.delete_newer_versions(findings);
     view.explain_absence(findings);
     if destroys {
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }
     view.transfer_shared(findings);
+    view.report_shared_acls(findings);
     view.purge(findings);
     view.release_external(findings);
     findings.retain_selected(desired);
@@ -85,6 +91,7 @@ pub(crate) fn compare(
     view.report_unowned(findings);
     findings.repairs = view.repairs(findings);
     view.record_environment(findings);
+    view.adopt_declared_access(findings);
     view.planned(&findings.steps)
 }
 
@@ -95,6 +102,7 @@ pub(crate) fn finish(desired: &Desired, observed: &Observed, claims: &Claims, fi
     let view = Ownership { desired, observed, claims, claimant, records, lineage: Lineage::default() };
     view.name_topic_owners(findings);
     findings.external_uses.baselines = view.baselines(&findings.steps);
+    findings.external_uses.baselines.history = view.history(findings);
 }
 
 impl<'a> Ownership<'a> {
@@ -134,6 +142,11 @@ impl Ownership<'_> {
     fn owned_under_same_name(&self) -> impl Iterator<Item = &Claimed> {
         let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
         removed.filter(|claimed| self.own_record(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))
+    }
+
+    /// Whether any part of a plan with these findings can be applied.
+    fn can_apply(&self, findings: &Findings) -> bool {
+        findings.problems.is_empty() || self.desired.defaults.on_problem == OnProblem::Continue
     }
 
     /// The ACLs of the cluster, if they could be read.

@@ -9,10 +9,12 @@ pub(crate) mod stakes;
 pub(crate) mod replicas;
 pub(crate) mod measure;
 pub(crate) mod validate;
+pub(crate) mod left_out;
+mod risk_codes;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +52,7 @@ pub struct Plan {
     pub desired_sha256: String,
     /// The steps, in execution order.
     pub steps: Vec<Step>,
-    /// The changes that cannot be made. `apply` refuses to run while there are any.
+    /// The changes that cannot be made; see [`Plan::is_blocked`].
     pub problems: Vec<Problem>,
     /// Information that needs no step.
     pub notices: Vec<Notice>,
@@ -128,9 +130,10 @@ impl Plan {
         self.notices.iter().any(|notice| matches!(notice, Notice::Partial { .. }))
     }
 
-    /// Whether the plan has problems, so that `apply` refuses it.
+    /// Whether the plan has problems, so that `apply` refuses it. A plan that has [left out](Notice::LeftOut) the steps
+    /// that depend on its problems is not blocked.
     pub fn is_blocked(&self) -> bool {
-        !self.problems.is_empty()
+        !self.problems.is_empty() && left_out::left_out_steps(self).is_none()
     }
 
     /// The resources that the steps create, change or delete, apart from changes to their ownership records.
@@ -154,7 +157,7 @@ impl Plan {
         let accepted = self.steps.iter().filter_map(accepted).collect();
         // A resource that another manifest declares is handed over to that manifest instead of being deleted.
         let is_handed_on = |step: &Step| matches!(step.change, Change::HandOver(_)) && step.reason != EXTERNAL;
-        let deletes = self.steps.iter().any(|step| step.change.destroys() || is_handed_on(step));
+        let deletes = self.steps.iter().any(|step| (step.change.destroys() || is_handed_on(step)) && !step.withdraws());
         (self.destroys || deletes).then_some(Deletion { accepted, everything: self.destroys })
     }
 
@@ -164,7 +167,15 @@ impl Plan {
     ///
     /// Never: a plan always has a JSON form.
     pub fn to_json(&self) -> String {
-        serde_json::to_string_pretty(self).expect("a plan has a JSON form")
+        #[derive(Serialize)]
+        struct Document<'a> {
+            #[serde(flatten)]
+            plan: &'a Plan,
+            #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+            risk_codes: BTreeMap<&'a str, Vec<&'static str>>,
+        }
+        let document = Document { plan: self, risk_codes: risk_codes::of(self) };
+        serde_json::to_string_pretty(&document).expect("a plan has a JSON form")
     }
 
     /// Parses the output of [`Plan::to_json`].

@@ -4,6 +4,7 @@
 //! [`Plan::to_json`] instead.
 
 mod runs;
+mod steps;
 pub(crate) mod markdown;
 #[cfg(test)]
 mod tests;
@@ -19,10 +20,9 @@ use crate::model::drift::Fate;
 use crate::model::problem::Problem;
 use crate::model::run::Outcome;
 use crate::resource::Claimed;
-use crate::resource::change::Change;
 use crate::resource::connector::active_topics::ACTIVE_TOPICS;
 use crate::resource::journal::Report;
-use crate::resource::step::Step;
+use crate::resource::notice::Notice;
 use crate::text::{Paint, attributes, in_line, line};
 
 const ACCEPT_HELP: &str = "`apply` leaves other ACLs, versions and unmanaged subject settings as they are. Revert them where they \
@@ -33,22 +33,34 @@ const ACTIVE_TOPICS_HELP: &str = "Add the active topics of a connector to its `w
 
 /// The counts of unchanged resources that follow those of topics and subjects in the summary of an empty plan.
 fn describe_unchanged(acls: usize, clients: usize) -> String {
+    let (of_acls, of_clients) = (counted(acls, "ACL", "ACLs"), counted(clients, "user or quota", "users and quotas"));
     match (acls, clients) {
         (0, 0) => String::new(),
-        (acls, 0) => format!(", and {acls} ACLs"),
-        (0, clients) => format!(", and {clients} users and quotas"),
-        (acls, clients) => format!(", {acls} ACLs, and {clients} users and quotas"),
+        (_, 0) => format!(", and {of_acls}"),
+        (0, _) => format!(", and {of_clients}"),
+        _ => format!(", {of_acls}, and {of_clients}"),
     }
+}
+
+fn counted(count: usize, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}
+
+/// Like [`Plan::to_text`], but similar steps are not merged.
+pub fn plan_in_full(plan: &Plan, color: bool) -> String {
+    let paint = Paint::new(color);
+    plan.with_findings(plan.steps.iter().map(|step| steps::block(step, paint)).collect(), paint)
 }
 
 impl Plan {
     /// The plan for a terminal; `color` adds ANSI colours and changes nothing else.
     pub fn to_text(&self, color: bool) -> String {
         let paint = Paint::new(color);
-        let mut text = String::new();
-        for step in &self.steps {
-            write_step(&mut text, step, paint);
-        }
+        self.with_findings(steps::blocks(&self.steps, paint).concat(), paint)
+    }
+
+    /// Appends the problems, the notices and the summary to the text of the steps.
+    fn with_findings(&self, mut text: String, paint: Paint) -> String {
         for problem in &self.problems {
             write_problem(&mut text, problem, paint);
         }
@@ -83,13 +95,37 @@ impl Plan {
     }
 
     fn summary(&self, paint: Paint) -> String {
-        self.totals(paint) + if self.is_partial() { " The plan is partial." } else { "" }
+        let remark = self.remark().map(|remark| format!(" {}", paint.change(remark))).unwrap_or_default();
+        self.totals(paint) + &remark + if self.is_partial() { " The plan is partial." } else { "" }
+    }
+
+    /// What stays in effect although it is not declared. It has no step, but a reviewer must not miss it.
+    fn remark(&self) -> Option<String> {
+        let removed = self.notices.iter().map(|notice| match notice {
+            Notice::LeftManifest { things }
+            | Notice::NotInEnvironment { things, .. }
+            | Notice::SurplusRights { rights: things } => things.len(),
+            _ => 0,
+        });
+        let is_kept = |notice: &Notice| {
+            matches!(notice, Notice::AclsNotOwned { .. } | Notice::OwnAclsKept { .. } | Notice::AclsOfOther { .. })
+        };
+        match removed.sum::<usize>() {
+            0 => self
+                .notices
+                .iter()
+                .any(is_kept)
+                .then(|| "Some principals keep ACLs that this manifest does not declare.".to_owned()),
+            1 => Some("1 resource is no longer declared, and stays in effect until `apply --delete`.".to_owned()),
+            count => {
+                Some(format!("{count} resources are no longer declared, and stay in effect until `apply --delete`."))
+            }
+        }
     }
 
     fn totals(&self, paint: Paint) -> String {
+        let problems = counted(self.problems.len(), "problem", "problems");
         if self.is_blocked() {
-            let count = self.problems.len();
-            let problems = if count == 1 { "1 problem".into() } else { format!("{count} problems") };
             return paint.remove(format!("Plan: {problems} to solve first; nothing can be applied."));
         }
         let counts = self.counts();
@@ -109,7 +145,13 @@ impl Plan {
             let others = describe_unchanged(self.unchanged_rights, self.unchanged_clients);
             return format!("No changes: {} topics and subjects{others} are as declared.", self.unchanged);
         }
-        format!("Plan: {} to add, {} to change, {} to destroy.", counts.add, counts.change, counts.destroy)
+        let totals =
+            format!("Plan: {} to add, {} to change, {} to destroy.", counts.add, counts.change, counts.destroy);
+        if self.problems.is_empty() {
+            totals
+        } else {
+            format!("{totals} {}", paint.remove(format!("{problems} to solve for the rest.")))
+        }
     }
 }
 
@@ -144,7 +186,7 @@ impl Drift {
                 (0, unchanged) => format!("No drift: {unchanged} of {unchanged} resources are as last applied."),
                 (count, _) => format!(
                     "Drift: {count} of {total} resources have changed since they were applied. `topology apply` \
-                     restores those that are still declared."
+                     restores those that are still declared, but cannot remove partitions."
                 ),
             },
         );
@@ -220,20 +262,6 @@ impl Report {
         let again = if self.is_complete() { "" } else { " Apply again to finish: completed steps are not repeated." };
         line(&mut text, 0, summary + again);
         text
-    }
-}
-
-fn write_step(text: &mut String, step: &Step, paint: Paint) {
-    step.render_change(text, paint);
-    write_remarks(text, step, paint);
-}
-
-fn write_remarks(text: &mut String, step: &Step, paint: Paint) {
-    for risk in &step.risks {
-        line(text, 4, format!("{} {risk}", paint.change("! risk:")));
-    }
-    if let Some(lost) = step.change.reversal(None).lost.filter(|_| !matches!(step.change, Change::Replicas(_))) {
-        line(text, 4, format!("{} This cannot be undone. {lost}", paint.change("!")));
     }
 }
 

@@ -473,6 +473,22 @@ pub enum Notice {
     },
     /// A finding about the database of a connector, which does not block the plan.
     Database(connectors::DatabaseWarning),
+    /// The plan has problems, and contains only the steps that delete no data and do not depend on them.
+    #[non_exhaustive]
+    LeftOut {
+        /// The [`id`](crate::plan::Step::id) of each other step.
+        steps: Vec<String>,
+        /// The change of each, as a line of text.
+        changes: Vec<String>,
+    },
+    /// ACLs that this manifest no longer declares stay in effect, because another manifest declares them.
+    #[non_exhaustive]
+    AclsOfOther {
+        /// The name of its topology.
+        manifest: String,
+        /// Each ACL as a sentence without a period.
+        acls: Vec<String>,
+    },
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
         /// The needed ACL, as a sentence without a period.

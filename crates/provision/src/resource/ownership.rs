@@ -6,6 +6,7 @@
 
 pub(crate) mod baseline;
 pub(crate) mod external;
+pub(crate) mod history;
 pub(crate) mod origin;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -209,6 +210,12 @@ impl ClaimLog {
             Self::Withheld(why) => Some(why),
             Self::Later => Some("some ownership records were written by a newer version of topology"),
         }
+    }
+
+    /// The manifest in the ownership record of a resource.
+    #[doc(hidden)]
+    pub fn owner_of(&self, claimed: &Claimed) -> Option<&str> {
+        Some(&self.available()?.get(claimed)?.manifest)
     }
 
     /// All ownership records, if they were read.

@@ -120,6 +120,40 @@ impl Findings {
     }
 }
 
+/// The resources that a problem is about; `None` if it names none.
+pub(crate) fn problem_resource(
+    problem: &Problem,
+    desired: &Desired,
+    changed: &BTreeSet<Claimed>,
+) -> Option<Vec<Claimed>> {
+    Some(match problem.about.split_once('/') {
+        Some(("topic", path)) => vec![Claimed::Topic(path.split_once('/').map_or(path, |(name, _)| name).to_owned())],
+        Some(("subject", name)) => vec![Claimed::Subject(name.to_owned())],
+        Some(("user", name)) => vec![Claimed::User(name.to_owned())],
+        Some(("connector", name)) => vec![Claimed::Connector(name.to_owned())],
+        Some(("quota", _)) => changed.iter().filter(|it| about(it) == problem.about).cloned().collect(),
+        None if problem.about == "registry" => {
+            desired.subjects.keys().map(|name| Claimed::Subject(name.to_string())).collect()
+        }
+        _ => return None,
+    })
+}
+
+/// The resources that have a problem, and those that depend on them.
+pub(crate) fn blocked_resources(
+    mut problems: Vec<Claimed>,
+    changed: &BTreeSet<Claimed>,
+    (topology, desired, observed): (&Topology, &Desired, &Observed),
+) -> BTreeSet<Claimed> {
+    let mut all = candidates(desired, &Claims::default(), "");
+    all.extend(changed.iter().cloned());
+    let dependencies = Dependencies::of(topology, desired, observed, &all);
+    // A problem can be caused by a change of what its resource needs, such as the new schema of a topic.
+    let causes = dependencies.clone().closure(problems.clone());
+    problems.extend(causes.into_iter().filter(|resource| changed.contains(resource)));
+    dependencies.reversed().closure(problems)
+}
+
 fn candidates(desired: &Desired, claims: &Claims, manifest: &str) -> BTreeSet<Claimed> {
     let mut all: BTreeSet<Claimed> = Claimed::with_applied_state(desired).collect();
     let topics = desired.topics.keys().chain(desired.external.topics.keys());

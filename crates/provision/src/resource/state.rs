@@ -7,8 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use topology::internal::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
-use topology::internal::ir::{Access, Cluster, Credentials, Environment, Quota, Registry, Side, Topology};
+use topology::internal::access::{Acl, DeclaredAcl, GRANTED, Need, Right, listed, needs};
+use topology::internal::ir::{
+    Access, ApplyDefaults, Cluster, Credentials, Environment, Quota, Registry, Side, Topology,
+};
 use topology::name::{PrincipalName, TopicName, UserName};
 use topology::platform::Platform;
 use topology::source::{Location, Sources};
@@ -17,6 +19,7 @@ use super::acl::model::{DesiredAcl, ObservedAccess, ObservedAuthorizer};
 use super::connector::model::{ConnectorRules, DesiredConnector, ObservedConnect};
 use super::external::External;
 use super::ownership::baseline::Baselines;
+use super::ownership::history::AppliedHistories;
 use super::ownership::origin::{DesiredEnvironment, Origin};
 use super::ownership::{Claimant, Deletion};
 use super::replica::model::Placement;
@@ -87,6 +90,12 @@ pub struct Desired {
     /// The subjects to delete permanently; empty for all that are deleted. It is an option of the command.
     #[serde(skip)]
     pub purge: Option<BTreeSet<String>>,
+    /// What `apply` does without being asked. Not part of the digest.
+    #[serde(skip)]
+    pub defaults: ApplyDefaults,
+    /// The subjects of internal topics. They follow from the topics, so they are not part of the digest.
+    #[serde(skip)]
+    pub internal_subjects: BTreeSet<String>,
 }
 
 /// The versions of subjects that keys or references are pinned to.
@@ -185,6 +194,7 @@ pub struct Recorded {
     /// The last applied commit of the manifest, by environment.
     pub(crate) last_applied: BTreeMap<String, CommitId>,
     pub(crate) baselines: Baselines,
+    pub(crate) histories: AppliedHistories,
 }
 
 /// The SCRAM users and client quotas of a cluster.
@@ -211,6 +221,8 @@ impl Desired {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of_failures(topic));
         }
         for topic in topology.services.iter().flat_map(|service| topology.flow_topics(service)) {
+            let subjects = [Side::Key, Side::Value].into_iter().flat_map(|side| topic.subjects(topology, side));
+            desired.internal_subjects.extend(subjects.map(|(_, name)| name));
             desired.topics.insert(topic.name.clone(), DesiredTopic::of_flow(topic));
         }
         for found in topology.subject_versions().into_iter().filter(|found| found.is_managed) {
@@ -224,6 +236,7 @@ impl Desired {
             let topics = topics.map(|topic| (topology[topic.value].name.clone(), service.name.to_string()));
             desired.aggregates.extend(topics);
         }
+        desired.defaults = topology.apply_defaults;
         desired.pinned.key_subjects = topology.pinned_key_subjects();
         desired.readers = topology.services.iter().filter_map(|service| DesiredReader::of(topology, service)).collect();
         desired
@@ -350,6 +363,15 @@ impl Desired {
 }
 
 impl DesiredAccess {
+    /// Every ALLOW ACL, and whether a service or a connector needs it.
+    pub(crate) fn allowed(&self) -> impl Iterator<Item = (Acl, bool)> {
+        let needed = self
+            .rights
+            .iter()
+            .map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), !need.reason.starts_with(GRANTED)));
+        needed.chain(self.acls.keys().filter(|acl| !acl.is_denial).map(|acl| (acl.clone(), false)))
+    }
+
     fn of(topology: &Topology, access: &Access, sources: &Sources) -> Self {
         let with_line = |reason: &str, place: Location| {
             let line = sources.line_column(place).line;

@@ -17,6 +17,12 @@ pub(crate) const REMOVED: &str = "it was removed from the manifest";
 /// `--delete`.
 pub(crate) const EXTERNAL: &str = "it is declared as external";
 
+/// The start of the reason of a deletion that `defaults.apply` permits, and that therefore needs no `--delete`.
+pub(crate) const WITHDRAWN: &str = "it is no longer declared";
+
+/// The start of the risk of a step that restores what was last applied.
+pub(crate) const MANUAL_CHANGE: &str = "This reverts a manual change";
+
 /// One change that `apply` makes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
@@ -41,6 +47,11 @@ impl Step {
     /// A reversible step without risks.
     pub(crate) fn new(id: String, reason: impl Into<String>, change: Change) -> Self {
         Self { id, reason: reason.into(), irreversible: false, risks: Vec::new(), differences: Vec::new(), change }
+    }
+
+    /// Whether the step reverts a removed declaration, without `--delete`.
+    pub(crate) fn withdraws(&self) -> bool {
+        self.reason.starts_with(WITHDRAWN)
     }
 
     /// Whether this step makes the same change as a reviewed step, which another release may have worded differently.

@@ -111,7 +111,7 @@ fn schema_changes(
             continue;
         }
         let (Some(later), Some(earlier)) = (now.compared(subject), before.compared(then)) else { continue };
-        let effective_settings = effective_settings(now.schema(subject), promise);
+        let effective_settings = effective_settings(new, now.schema(subject), promise);
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
         let changes = changed(&later, &earlier, effective_settings, &audience, old_file);
         let needs_order = !only_adds_columns(new, &later, &earlier.document, effective_settings.1);
@@ -197,11 +197,14 @@ fn are_in_different_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool 
     now.settings.metadata.is_some() && property(now) != property(then)
 }
 
-fn effective_settings(schema: Option<&Schema>, promise: Promise) -> (Level, Policy) {
+fn effective_settings(topology: &Topology, schema: Option<&Schema>, promise: Promise) -> (Level, Policy) {
     let settings = schema.map(|schema| &schema.settings);
     let level = settings.and_then(|settings| settings.compatibility.as_ref()).map(|level| level.value);
     let policy = settings.and_then(|settings| settings.policy.as_ref()).map(|policy| policy.value);
-    (promise.level.or(level).unwrap_or(Level::Backward), promise.policy.or(policy).unwrap_or_default())
+    (
+        promise.level.or(level).or(topology.global_compatibility).unwrap_or(Level::Backward),
+        promise.policy.or(policy).unwrap_or_default(),
+    )
 }
 
 fn changed(
@@ -240,6 +243,8 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
     // A rename that only the forward check reports has an alias in the new schema, so deploying the readers first
     // helps. Without an alias both checks report the rename, which is then only a guess, and no deployment order helps.
     let misses_renamed = renames(&forward) > renames(&backward);
+    let mut unreadable = forward.iter().flatten().filter(|it| it.effect == Effect::Breaking);
+    let only_adds_messages = forward.is_some() && unreadable.all(|it| it.rule.name == "MESSAGE_REMOVED");
     let (readers, writers) = (Side::readers(audience), Side::writers(audience));
     let subject = &audience.subject;
     let (first, last, why) = match (reads(&backward), reads(&forward)) {
@@ -249,6 +254,9 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
             "The new schema reads a renamed field by its alias, but the old schema silently reads the default in its place.",
         ),
         (true, true) => return None,
+        (true, false) if only_adds_messages => {
+            (readers, writers, "This matters only if one of the new messages becomes the type of a whole key or value.")
+        }
         (true, false) => {
             (readers, writers, "The new schema can read old data, but the old schema cannot read new data.")
         }

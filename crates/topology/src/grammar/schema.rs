@@ -98,11 +98,18 @@ pub(crate) const RULE: Shape = Shape {
 
 pub(crate) const SCHEMA_DEFAULTS: Shape = Shape {
     noun: "`defaults: schemas`",
-    keys: &[key(
-        "protobuf",
-        word::<ProtobufForm>(),
-        "Whether Protobuf files are registered as a serializer would, or as written. Default: `compiled`, or `source` in \
-         version 1.",
-    )],
+    keys: &[
+        key(
+            "protobuf",
+            word::<ProtobufForm>(),
+            "Whether Protobuf files are registered as a serializer would, or as written. Default: `compiled`, or `source` in \
+             version 1.",
+        ),
+        key(
+            "global_compatibility",
+            word::<Level>(),
+            "The global level of the registry, which `lint --against REV` assumes. `apply` never changes it. Default: `backward`.",
+        ),
+    ],
     later: &[],
 };

@@ -6,7 +6,7 @@ use super::schema::SCHEMA_DEFAULTS;
 use super::service::SERVICE_DEFAULTS;
 use super::word::{Cleanup, Framing, PAYLOAD_WORDS};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
-use crate::internal::ir::{Compression, Partitioner, SubjectNameStrategy};
+use crate::internal::ir::{Compression, NewerVersions, OnProblem, Partitioner, RemovedAccess, SubjectNameStrategy};
 
 const PRIMITIVE: Type = Type::Word(|| PAYLOAD_WORDS.to_vec());
 const SCHEMA: Type = Type::Reference(Symbol::Schema);
@@ -52,8 +52,34 @@ pub(crate) const DEFAULTS: Shape = Shape {
         INTERNAL_TOPICS_KEY,
         key("services", Type::Mapping(&SERVICE_DEFAULTS), "How generated services write records, in all environments."),
         key("schemas", Type::Mapping(&SCHEMA_DEFAULTS), "How schemas are registered, in all environments."),
+        key("apply", Type::Mapping(&APPLY_DEFAULTS), "What `apply` does without being asked, in all environments."),
     ],
     ..ENVIRONMENT_DEFAULTS
+};
+
+pub(crate) const APPLY_DEFAULTS: Shape = Shape {
+    noun: "`defaults: apply`",
+    keys: &[
+        key(
+            "removed_access",
+            word::<RemovedAccess>(),
+            "Whether a removed grant, allowing ACL or quota is revoked without `--delete`. Default: `revoke`, or `keep` in \
+             version 1.",
+        ),
+        key(
+            "newer_versions",
+            word::<NewerVersions>(),
+            "Whether reverting a schema soft-deletes the newer versions that this manifest registered. Default: `delete`, or \
+             `keep` in version 1.",
+        ),
+        key(
+            "on_problem",
+            word::<OnProblem>(),
+            "Whether the steps that do not depend on a problem of the plan still run. Default: `continue`, or `stop` in \
+             version 1.",
+        ),
+    ],
+    later: &[],
 };
 
 /// It has no `services`, because one build runs in all environments.

@@ -43,6 +43,9 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     INHERIT_HEADERS,
     UNKNOWN_FIELDS,
     PROTOBUF_FORM,
+    REMOVED_ACCESS,
+    NEWER_VERSIONS,
+    ON_PROBLEM,
 ];
 
 pub(crate) const COMPRESSION: ChangedDefault = ChangedDefault {
@@ -82,6 +85,30 @@ pub(crate) const PROTOBUF_FORM: ChangedDefault = ChangedDefault {
     old: "source",
     new: "compiled",
     affects: has_protobuf,
+};
+
+pub(crate) const REMOVED_ACCESS: ChangedDefault = ChangedDefault {
+    path: &["defaults", "apply", "removed_access"],
+    since: ManifestVersion(2),
+    old: "keep",
+    new: "revoke",
+    affects: |topology| topology.access.is_some(),
+};
+
+pub(crate) const NEWER_VERSIONS: ChangedDefault = ChangedDefault {
+    path: &["defaults", "apply", "newer_versions"],
+    since: ManifestVersion(2),
+    old: "keep",
+    new: "delete",
+    affects: |topology| !topology.schemas.is_empty(),
+};
+
+pub(crate) const ON_PROBLEM: ChangedDefault = ChangedDefault {
+    path: &["defaults", "apply", "on_problem"],
+    since: ManifestVersion(2),
+    old: "stop",
+    new: "continue",
+    affects: |_| true,
 };
 
 impl ChangedDefault {

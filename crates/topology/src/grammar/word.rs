@@ -6,9 +6,9 @@ use schema::compatibility::{Level, Policy};
 use crate::diagnostic::Severity;
 use crate::internal::ir::{
     Action, Assignor, Compression, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind,
-    Language, Lateness, LintLevel, Medium, Mode, Partitioner, ProtobufForm, Required, RuleKind, RuleMode,
-    SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, TaintEffect,
-    TestPartitions, Then, UnknownFields,
+    Language, Lateness, LintLevel, Medium, Mode, NewerVersions, OnProblem, Partitioner, ProtobufForm, RemovedAccess,
+    Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
+    SubjectNameStrategy, TaintEffect, TestPartitions, Then, UnknownFields,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
@@ -128,6 +128,21 @@ impl Word for UnknownFields {
 impl Word for ProtobufForm {
     const NOUN: &'static str = "a form of Protobuf files";
     const WORDS: &'static [(&'static str, Self)] = &[("compiled", Self::Compiled), ("source", Self::Source)];
+}
+
+impl Word for RemovedAccess {
+    const NOUN: &'static str = "an action for removed access";
+    const WORDS: &'static [(&'static str, Self)] = &[("revoke", Self::Revoke), ("keep", Self::Keep)];
+}
+
+impl Word for NewerVersions {
+    const NOUN: &'static str = "an action for newer versions";
+    const WORDS: &'static [(&'static str, Self)] = &[("delete", Self::Delete), ("keep", Self::Keep)];
+}
+
+impl Word for OnProblem {
+    const NOUN: &'static str = "an action after a problem";
+    const WORDS: &'static [(&'static str, Self)] = &[("continue", Self::Continue), ("stop", Self::Stop)];
 }
 
 impl Word for Cleanup {

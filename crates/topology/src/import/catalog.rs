@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use schema::compatibility::Level;
 use schema::internal::CollectMap as _;
 use schema::protobuf::MessageDescriptor;
 use schema::{Document, Format, Referenced, Severity, Source, Strictness, avro, json, layout};
@@ -19,6 +20,8 @@ const MAX_DEPTH: usize = 64;
 pub struct Catalog {
     /// The subjects.
     pub subjects: BTreeMap<String, CatalogSubject>,
+    /// The global compatibility level, if it was read.
+    pub level: Option<Level>,
 }
 
 /// A subject or an alias.
@@ -93,7 +96,10 @@ impl Catalog {
             };
             CatalogSubject { versions: [(1, version)].into(), settings: found.settings.clone(), is_alias: false }
         };
-        Self { subjects: subjects.iter().map(|(name, found)| (name.clone(), subject(found))).collect_map() }
+        Self {
+            subjects: subjects.iter().map(|(name, found)| (name.clone(), subject(found))).collect_map(),
+            level: None,
+        }
     }
 
     /// A version that the catalog has.

@@ -8,7 +8,7 @@ use super::FoundTopic;
 use super::catalog::Catalog;
 use super::inference::{Evidence, Inferred};
 use super::sample::TopicSample;
-use super::schemas::Schemas;
+use super::schemas::{Existing, Schemas};
 use super::selection::Omission;
 use crate::internal::ir::{Side, SubjectNameStrategy};
 use crate::yaml::Yaml;
@@ -34,21 +34,21 @@ pub struct Remarks {
 }
 
 /// The part of a manifest that concerns schemas.
-pub(super) struct Payloads<'a> {
+pub(crate) struct Payloads<'a> {
     /// The keys of each topic's entry that describe its records.
-    pub(super) topics: BTreeMap<&'a str, Vec<(String, Yaml)>>,
-    pub(super) schemas: Schemas<'a>,
+    pub(crate) topics: BTreeMap<&'a str, Vec<(String, Yaml)>>,
+    pub(crate) schemas: Schemas<'a>,
     /// The subjects that cannot be declared, each with the reason.
-    pub(super) skipped: BTreeMap<String, String>,
-    pub(super) remarks: Remarks,
+    pub(crate) skipped: BTreeMap<String, String>,
+    pub(crate) remarks: Remarks,
 }
 
 impl<'a> Payloads<'a> {
-    pub(super) fn of(topics: &'a BTreeMap<String, FoundTopic>, survey: &'a Survey) -> Self {
+    pub(crate) fn of(topics: &'a BTreeMap<String, FoundTopic>, survey: &'a Survey, existing: &Existing) -> Self {
         let mut skipped = BTreeMap::new();
         // A schema that cannot be declared takes the other types from its topic, whose subjects then need own entries.
         loop {
-            let payloads = Self::without(skipped.clone(), topics, survey);
+            let payloads = Self::without(skipped.clone(), topics, survey, existing);
             if payloads.skipped == skipped {
                 return payloads;
             }
@@ -60,6 +60,7 @@ impl<'a> Payloads<'a> {
         skipped: BTreeMap<String, String>,
         topics: &'a BTreeMap<String, FoundTopic>,
         survey: &'a Survey,
+        existing: &Existing,
     ) -> Self {
         let inferred: Vec<_> = topics.keys().map(|topic| infer(topic, survey, &skipped)).collect();
         let mut used: BTreeMap<&str, u32> = BTreeMap::new();
@@ -71,7 +72,7 @@ impl<'a> Payloads<'a> {
             survey.omitted.iter().map(|(name, why)| (name.as_str(), *why)).collect_map();
         omitted.retain(|subject, _| !used.contains_key(subject));
         let external = omitted.iter().filter(|(_, why)| **why != Omission::Unneeded).map(|(subject, _)| *subject);
-        let schemas = Schemas::new(&survey.catalog, used.clone(), external.collect());
+        let schemas = Schemas::new(&survey.catalog, used.clone(), external.collect(), existing.clone());
         let mut payloads = Self { topics: BTreeMap::new(), schemas, skipped, remarks: Remarks::default() };
         for ((name, topic), sides) in topics.iter().zip(inferred) {
             payloads.topic((name, topic), sides, survey.samples.get(name));
@@ -97,6 +98,7 @@ impl<'a> Payloads<'a> {
 
     fn topic(&mut self, (name, topic): (&'a str, &FoundTopic), sides: [Inferred<'a>; 2], sample: Option<&TopicSample>) {
         let [mut keys, mut values] = sides;
+        let is_undisputed = keys.warnings.is_empty();
         for ((subject, _), version) in &keys.types {
             if let Some((_, current)) = self.schemas.current(subject).filter(|(_, current)| current != version) {
                 keys.warnings.push(format!(
@@ -112,7 +114,8 @@ impl<'a> Payloads<'a> {
         }
         let has_null_keys = sample.is_some_and(|sample| sample.keys.has_nulls);
         let is_keyless = has_null_keys && sample.is_some_and(|sample| lacks_keys(sample) && !topic.is_compacted());
-        let plain_key = topic.key.as_deref().or(is_keyless.then_some("none"));
+        let is_text = is_undisputed && sample.is_some_and(|sample| sample.keys.is_text() && sample.failure.is_none());
+        let plain_key = topic.key.as_deref().or(is_keyless.then_some("none")).or(is_text.then_some("string"));
         let mut fields = vec![("key", self.payload(&keys, plain_key))];
         let version = keys.types.values().next().filter(|_| keys.types.len() == 1 && sample.is_some());
         fields.extend(version.map(|version| ("key_version", Yaml::Literal((*version).into()))));

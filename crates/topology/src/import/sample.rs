@@ -27,6 +27,7 @@ pub struct TopicSample {
 
 /// The keys or the values of a sample.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent observation")]
 pub struct SideSample {
     /// The schemas that they were written with, each with its earliest and its latest timestamp.
     pub writers: BTreeMap<WriterSchema, [i64; 2]>,
@@ -40,6 +41,8 @@ pub struct SideSample {
     pub unframed: Option<String>,
     /// Whether one without a schema id is not JSON.
     pub has_non_json: bool,
+    /// Whether one without a schema id is not printable UTF-8.
+    pub has_non_text: bool,
     /// The position of one that starts like the wire format but cannot be deserialized, with the reason.
     pub unreadable: Option<String>,
     /// The position and the format of a key that generated producers encode differently.
@@ -178,6 +181,11 @@ impl SideSample {
              causes: {causes}); before a generated service writes this topic, declare `key: bytes` without \
              `key_version`, and encode keys as the existing producers do"
         ))
+    }
+
+    /// Whether it has text, and nothing else but nulls.
+    pub(super) fn is_text(&self) -> bool {
+        self.unframed.is_some() && !self.has_non_text && self.writers.is_empty() && self.unreadable.is_none()
     }
 
     /// Whether it has nothing but nulls.

@@ -16,7 +16,7 @@ use crate::yaml::Yaml;
 const MAX_NAME_CHARS: usize = 100;
 
 /// The versions that have been added to the manifest so far.
-pub(super) struct Schemas<'a> {
+pub(crate) struct Schemas<'a> {
     catalog: &'a Catalog,
     /// The current version of each subject that a topic uses. Keys may be behind the latest version.
     of_topics: BTreeMap<&'a str, u32>,
@@ -27,11 +27,19 @@ pub(super) struct Schemas<'a> {
     declared: BTreeMap<VersionKey<'a>, Declaration>,
     /// The declared versions that others may share, by their text.
     shareable: BTreeMap<&'a str, Vec<VersionKey<'a>>>,
-    names: BTreeSet<String>,
+    existing: Existing,
+    pub(crate) entries: Vec<(String, Yaml)>,
+    pub(crate) files: BTreeMap<String, String>,
+}
+
+/// What the manifest already has.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Existing {
+    pub(crate) names: BTreeSet<String>,
     /// The paths of the files, in lower case, because some file systems ignore case.
-    paths: BTreeSet<String>,
-    pub(super) entries: Vec<(String, Yaml)>,
-    pub(super) files: BTreeMap<String, String>,
+    pub(crate) paths: BTreeSet<String>,
+    /// The entries of the subjects that were declared before this import, each with its record name.
+    pub(crate) subjects: BTreeMap<String, Vec<(Option<String>, String)>>,
 }
 
 /// The file of a version, and its entries.
@@ -49,6 +57,7 @@ impl<'a> Schemas<'a> {
         catalog: &'a Catalog,
         mut of_topics: BTreeMap<&'a str, u32>,
         external: BTreeSet<&'a str>,
+        existing: Existing,
     ) -> Self {
         let mut referenced = BTreeMap::new();
         for (subject, found) in &catalog.subjects {
@@ -67,8 +76,7 @@ impl<'a> Schemas<'a> {
             referenced,
             declared: BTreeMap::new(),
             shareable: BTreeMap::new(),
-            names: BTreeSet::new(),
-            paths: BTreeSet::new(),
+            existing,
             entries: Vec::new(),
             files: BTreeMap::new(),
         }
@@ -104,6 +112,11 @@ impl<'a> Schemas<'a> {
 
     /// The entry for a message of a version. Without a message, any entry of the version will do.
     fn entry(&mut self, key: VersionKey<'a>, message: Option<&str>) -> Result<String, String> {
+        let earlier = self.existing.subjects.get(key.0).filter(|_| self.current(key.0) == Some(key));
+        let fits = |(record, _): &&(Option<String>, String)| message.is_none() || record.as_deref() == message;
+        if let Some((_, name)) = earlier.and_then(|entries| entries.iter().find(fits)) {
+            return Ok(name.clone());
+        }
         if !self.declared.contains_key(&key) {
             let declaration = self.declaration(key, message)?;
             self.declared.insert(key, declaration);
@@ -122,7 +135,7 @@ impl<'a> Schemas<'a> {
         }
         let entry = if fields.len() == 1 { fields.remove(0).1 } else { Yaml::Map(fields) };
         self.entries.push((name.clone(), entry));
-        self.names.insert(name.clone());
+        self.existing.names.insert(name.clone());
         self.declared.get_mut(&key).expect("it is declared above").entries.insert(record, name.clone());
         Ok(name)
     }
@@ -166,15 +179,16 @@ impl<'a> Schemas<'a> {
         let numbered = (2..=u32::MAX).map(|number| format!("{name}-{number}"));
         let stems = import.into_iter().chain([name]).map(str::to_owned).chain(numbered);
         let mut paths = stems.map(|stem| format!("schemas/{stem}{extension}"));
-        let path =
-            paths.find(|path| self.paths.insert(path.to_lowercase())).expect("there are fewer files than suffixes");
+        let path = paths
+            .find(|path| self.existing.paths.insert(path.to_lowercase()))
+            .expect("there are fewer files than suffixes");
         self.files.insert(path.clone(), version.file_text());
         path
     }
 
     fn free_name(&self, record: Option<&str>, key: VersionKey<'a>) -> String {
         let suffix = if self.current(key.0) == Some(key) { String::new() } else { format!("-v{}", key.1) };
-        free_name(record, key.0, &suffix, &self.names)
+        free_name(record, key.0, &suffix, &self.existing.names)
     }
 }
 

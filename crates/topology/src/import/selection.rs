@@ -1,13 +1,14 @@
-//! Selects the topics and subjects to import, by the user's patterns and by the tools that manage them.
+//! Selects the topics, subjects and ACLs to import, by the user's patterns and by the tools that manage them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use glob::Pattern;
 
-use super::FoundTopic;
 use super::catalog::Catalog;
 use super::tools::Tools;
-use crate::internal::ir::subject_context;
+use super::{FoundAccess, FoundTopic};
+use crate::internal::access::{self, Acl, Resource, Right};
+use crate::internal::ir::{Trait, subject_context};
 
 /// The patterns of `--include` and `--exclude`.
 #[derive(Debug, Default)]
@@ -62,6 +63,52 @@ impl Patterns {
             omitted.subjects.extend(why.map(|why| (name.clone(), why)));
         }
         omitted
+    }
+
+    /// Keeps the ACLs on the selected topics, and returns the number of the ACLs, users and quotas that it removes.
+    ///
+    /// The other ACLs, the user and the quotas of a principal are kept only if all its topics are selected, because
+    /// another team may depend on them. Its denials are kept together with any of its ACLs.
+    pub fn select_access(&self, topics: &BTreeSet<String>, access: &mut FoundAccess, acls: &mut Vec<Acl>) -> usize {
+        let count = |access: &FoundAccess, acls: &[Acl]| acls.len() + access.users.len() + access.quotas.len();
+        let before = count(access, acls);
+        let is_topic = |acl: &Acl| acl.right.resource == Resource::Topic;
+        let is_selected = |acl: &Acl| self.selects_topics_of(&acl.right, topics);
+        let principals = |selected: bool| -> BTreeSet<String> {
+            let allowing = acls.iter().filter(|acl| is_topic(acl) && !acl.is_denial && is_selected(acl) == selected);
+            allowing.map(|acl| acl.principal.clone()).collect()
+        };
+        let (inside, outside) = (principals(true), principals(false));
+        let is_own =
+            |principal: &str| !outside.contains(principal) && (self.include.is_empty() || inside.contains(principal));
+        acls.retain(|acl| {
+            let is_kept = if is_topic(acl) { is_selected(acl) } else { is_own(&acl.principal) };
+            is_kept || (acl.is_denial && inside.contains(&acl.principal))
+        });
+        access.users.retain(|name, _| is_own(&format!("User:{name}")));
+        access.quotas.retain(|quota| match quota.clients.0.get(&Trait::User) {
+            Some(Some(name)) => is_own(&format!("User:{name}")),
+            _ => self.include.is_empty(),
+        });
+        before - count(access, acls)
+    }
+
+    /// Whether `--include` matches every topic that an ACL covers, and one of them is not excluded. A prefix without topics
+    /// counts as a name.
+    fn selects_topics_of(&self, right: &Right, topics: &BTreeSet<String>) -> bool {
+        let selects = |name: &str| self.omission(name, None, Omission::Excluded).is_none();
+        let prefix = match right.pattern {
+            access::Pattern::Literal if right.name == "*" => "",
+            access::Pattern::Literal => return selects(&right.name),
+            access::Pattern::Prefixed => right.name.as_str(),
+        };
+        let covered: Vec<&String> =
+            topics.range(prefix.to_owned()..).take_while(|name| name.starts_with(prefix)).collect();
+        if covered.is_empty() {
+            return selects(prefix);
+        }
+        let is_included = |name: &&String| self.include.is_empty() || matches(&self.include, name);
+        covered.iter().all(is_included) && covered.iter().any(|name| selects(name))
     }
 
     fn omission(&self, name: &str, tool: Option<&'static str>, not_included: Omission) -> Option<Omission> {

@@ -47,6 +47,9 @@ pub(super) fn allowances(
         read.extend(reads);
         written.extend(writes);
     }
+    if read.is_empty() && written.is_empty() {
+        return Vec::new();
+    }
     let uses = found.topics.keys().map(|topic| (read.contains(topic), written.contains(topic)));
     let uses: Vec<(bool, bool)> = uses.collect();
     let codes = [

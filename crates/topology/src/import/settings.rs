@@ -9,6 +9,14 @@ const SIZES: [(i64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "
 /// Kafka's plain number.
 const MAX_FORMATTED_MS: i64 = 3_660 * 86_400_000;
 
+/// The value of a topic config as a manifest has it, such as `7d`.
+pub fn setting_text(key: &str, value: &str) -> String {
+    match written(key, value).1 {
+        Yaml::Text(text) => text,
+        _ => value.to_owned(),
+    }
+}
+
 /// The manifest key and value of a setting, and whether the key is outside `config`.
 pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
     let text = match (key, value) {

@@ -10,7 +10,7 @@ use crate::name::TopicName;
 use crate::source::Spanned;
 
 /// Kafka's default for `max.message.bytes`.
-pub(super) pub(crate) const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;
+pub(crate) const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;
 /// The space that is reserved for the failure headers of a record.
 const HEADER_BYTES: u64 = 64 << 10;
 const DAY: Duration = Duration::from_hours(24);

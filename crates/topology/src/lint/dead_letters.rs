@@ -42,8 +42,13 @@ fn unusable(topology: &Topology, service: &Service) -> Option<Diagnostic> {
         ("the consumer also reads this topic", "name another topic")
     } else if topic.tombstones {
         ("this topic is compacted", "name a topic with `cleanup: delete`")
-    } else if topic.external.is_none() && service.reads().any(|read| size_limit(&topology[read.value]) > size_limit(topic)) {
-        ("this topic would refuse large records of an input", "give it the `max.message.bytes` of that input, and 64 KiB more")
+    } else if topic.external.is_none()
+        && service.reads().any(|read| size_limit(&topology[read.value]) > size_limit(topic))
+    {
+        (
+            "this topic would refuse large records of an input",
+            "give it the `max.message.bytes` of that input, and 64 KiB more",
+        )
     } else {
         return None;
     };

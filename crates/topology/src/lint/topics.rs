@@ -198,8 +198,9 @@ fn unused_retention(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
         all.flat_map(|defaults| defaults.config.values()).any(|value| value.location == location)
     };
     // If the topic itself selects compaction, a default retention is meant for the other topics and is not reported.
-    let mut limits = ["retention.ms", "retention.bytes"].into_iter().filter_map(|key| topic.config.get(key));
-    let retention = limits.find(|limit| !is_default(limit.location) || is_default(policy.location))?;
+    let limits = ["retention.ms", "retention.bytes"].into_iter().filter_map(|key| topic.config.get(key));
+    let limits = limits.filter(|limit| !is_default(limit.location) || is_default(policy.location));
+    let retention = limits.min_by_key(|limit| limit.value == "-1")?;
     Some(
         UNUSED_RETENTION
             .finding(format!("retention of topic `{}` has no effect", topic.name))

@@ -27,7 +27,7 @@ consumers: { billing: { topics: [orders] } }
 const NO_CONSUMER: Rule = Rule {
     code: "topic::no-consumer",
     severity: Severity::Warning,
-    summary: "A topic that is written, but that no consumer or processor reads.",
+    summary: "A topic that is written, but that no consumer or processor reads, unless it is the sink of a processor.",
     why: "Its records are stored, replicated and paid for, but never used. This is fine if another system reads the \
           topic.",
     example: "\
@@ -60,9 +60,13 @@ consumers: { counter: { topics: [clicks] } }
 const UNUSED_TOPIC: Rule = Rule {
     code: "topic::unused",
     severity: Severity::Warning,
-    summary: "A topic that no service writes or reads.",
+    summary: "A topic that no service writes or reads, in a manifest with services.",
     why: "Its partitions use memory and file handles on every replica. Often a service still refers to an older topic.",
-    example: "topics: { clicks: { value: string } }\n",
+    example: "\
+topics: { clicks: { value: string }, views: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers: { counter: { topics: [clicks] } }
+",
     fix: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }

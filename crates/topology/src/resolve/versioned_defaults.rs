@@ -1,13 +1,19 @@
-//! Resolves `defaults.services` and `defaults.schemas`, whose built-in values depend on the version of the manifest.
+//! Resolves `defaults.services`, `defaults.schemas` and `defaults.apply`, whose built-in values depend on the version of the manifest.
+
+use schema::compatibility::Level;
 
 use super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::schema::SCHEMA_DEFAULTS;
 use crate::grammar::service::SERVICE_DEFAULTS;
-use crate::grammar::version::{COMPRESSION, INHERIT_HEADERS, ManifestVersion, PROTOBUF_FORM, UNKNOWN_FIELDS};
-use crate::grammar::word::value_of;
-use crate::internal::ir::{InheritedHeaders, ProtobufForm, ServiceDefaults};
+use crate::grammar::topic::APPLY_DEFAULTS;
+use crate::grammar::version::{
+    COMPRESSION, ChangedDefault, INHERIT_HEADERS, ManifestVersion, NEWER_VERSIONS, ON_PROBLEM, PROTOBUF_FORM,
+    REMOVED_ACCESS, UNKNOWN_FIELDS,
+};
+use crate::grammar::word::{Word, value_of};
+use crate::internal::ir::{ApplyDefaults, InheritedHeaders, ProtobufForm, ServiceDefaults};
 use crate::syntax::Kind;
 
 pub(super) fn services(
@@ -18,28 +24,47 @@ pub(super) fn services(
     let field = defaults.and_then(|defaults| defaults.get("services"));
     let fields = field.and_then(|field| Fields::read(&SERVICE_DEFAULTS, None, field.key, field.value, findings));
     let declared = |key: &str| fields.as_ref()?.get(key);
-    let compression = declared("compression").and_then(|field| field.word(findings)).map(|codec| codec.value);
-    let compression = compression.or_else(|| value_of(COMPRESSION.value_in(version)));
+    let compression = word(fields.as_ref(), &COMPRESSION, version, findings);
     let headers = declared("inherit_headers").and_then(|field| inherited_headers(&field, findings));
     let headers = headers.or_else(|| named_headers(INHERIT_HEADERS.value_in(version)));
-    let unknown_fields = declared("unknown_fields").and_then(|field| field.word(findings)).map(|word| word.value);
-    let unknown_fields = unknown_fields.or_else(|| value_of(UNKNOWN_FIELDS.value_in(version)));
     ServiceDefaults {
-        unknown_fields: unknown_fields.expect("the default is `keep` or `drop`"),
-        compression: compression.expect("the default is a codec"),
+        unknown_fields: word(fields.as_ref(), &UNKNOWN_FIELDS, version, findings),
+        compression,
         inherited_headers: headers.expect("the default is `all` or `trace`"),
     }
 }
 
-pub(super) fn protobuf_form(
+/// The form of Protobuf files, and the global compatibility level.
+pub(super) fn schemas(
     defaults: Option<&Fields<'_>>,
     version: ManifestVersion,
     findings: &mut Findings,
-) -> ProtobufForm {
+) -> (ProtobufForm, Option<Level>) {
     let field = defaults.and_then(|defaults| defaults.get("schemas"));
     let fields = field.and_then(|field| Fields::read(&SCHEMA_DEFAULTS, None, field.key, field.value, findings));
-    let declared = fields.and_then(|fields| fields.get("protobuf")?.word(findings)).map(|form| form.value);
-    declared.or_else(|| value_of(PROTOBUF_FORM.value_in(version))).expect("the default is `compiled` or `source`")
+    let level = fields.as_ref().and_then(|fields| fields.get("global_compatibility")?.word(findings));
+    (word(fields.as_ref(), &PROTOBUF_FORM, version, findings), level.map(|level| level.value))
+}
+
+pub(super) fn apply(defaults: Option<&Fields<'_>>, version: ManifestVersion, findings: &mut Findings) -> ApplyDefaults {
+    let field = defaults.and_then(|defaults| defaults.get("apply"));
+    let fields = field.and_then(|field| Fields::read(&APPLY_DEFAULTS, None, field.key, field.value, findings));
+    ApplyDefaults {
+        removed_access: word(fields.as_ref(), &REMOVED_ACCESS, version, findings),
+        newer_versions: word(fields.as_ref(), &NEWER_VERSIONS, version, findings),
+        on_problem: word(fields.as_ref(), &ON_PROBLEM, version, findings),
+    }
+}
+
+/// The declared value of a key, or else its default in this version.
+fn word<W: Word>(
+    fields: Option<&Fields<'_>>,
+    default: &ChangedDefault,
+    version: ManifestVersion,
+    findings: &mut Findings,
+) -> W {
+    let declared = fields.and_then(|fields| fields.get(default.path.last()?)?.word(findings)).map(|word| word.value);
+    declared.or_else(|| value_of(default.value_in(version))).expect("a default is one of the words of its key")
 }
 
 /// Reads `inherit_headers`, of a consumer or of the defaults.

@@ -41,7 +41,7 @@ fn current_state(response: &Result<Value, String>) -> Markup {
 
 fn events(view: &View, snapshot: &Snapshot<'_>, history: &EntityHistory) -> Markup {
     let EntityHistory { events, omitted, states_problem, events_problem } = history;
-    let command = html! { code { "topology history " (snapshot.name()) " " (shell_word(view.get("id"))) } };
+    let command = html! { code { "topology aggregates history " (snapshot.name()) " " (shell_word(view.get("id"))) } };
     let mut table = Table::<(usize, &EntityEvent)>::new("Events, newest first", "event")
         .value("Version", |(_, event)| event.version, units::count)
         .text("Time (UTC)", |(_, event)| time(event.time.as_deref()))

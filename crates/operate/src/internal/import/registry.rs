@@ -1,7 +1,7 @@
 //! Reads the subjects of a registry: all for an import, and some for `schema pull`.
 
 use provision::internal::subject_history;
-use provision::registry::{Client, Config, Listing, SchemaVersion};
+use provision::registry::{Client, Config, Listing, SchemaVersion, Scope};
 use provision::{Connection, Error};
 use schema::internal::CollectMap as _;
 use topology::import::internal::{Catalog, CatalogSubject, CatalogVersion};
@@ -17,6 +17,8 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
     let client = Client::of(endpoint, connection)?;
     let home = url_context(&endpoint.url).map(|context| format!(":{context}:")).unwrap_or_default();
     let subjects = provision::internal::subjects(&client).map_err(|it| client.error("list its contents", it))?;
+    // A principal that may read subjects may still lack access to the global settings.
+    catalog.level = client.config(Scope::Global).ok().flatten().and_then(|config| config.compatibility);
     let mut aliases = Vec::new();
     for (name, (config, versions)) in subjects {
         let name = relative(&name, "", &home);

@@ -129,6 +129,7 @@ impl<'a> Classifier<'a> {
             }
             None => {
                 sample.unframed.get_or_insert_with(place);
+                sample.has_non_text |= str::from_utf8(bytes).map_or(true, |text| text.contains(char::is_control));
                 sample.has_non_json = sample.has_non_json || serde_json::from_slice::<IgnoredAny>(bytes).is_err();
             }
         }

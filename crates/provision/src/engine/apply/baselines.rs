@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::client::cluster::Cluster;
+use crate::client::cluster::ownership_log::LogEntry;
 use crate::client::registry::Client;
 use crate::engine::plan::Plan;
 use crate::resource::Claimed;
@@ -62,7 +63,7 @@ impl<'a> BaselineWriter<'a> {
         journal: &mut Journal<'_>,
     ) {
         let known = &plan.external_uses.baselines.known;
-        if journal.not_claimed.is_some() || (known.is_empty() && self.0.is_empty()) {
+        if journal.not_claimed.is_some() {
             return;
         }
         if let Some(registry) = registry {
@@ -72,7 +73,7 @@ impl<'a> BaselineWriter<'a> {
         for step in plan.steps.iter().filter(|step| !matches!(step.change, Change::GrantRight(_))) {
             steps.entry(step.change.resource()).or_default().push(step);
         }
-        let mut entries = Vec::new();
+        let mut entries = Vec::from_iter(history_after(plan, journal));
         let mut resources = 0;
         for (claimed, baseline) in self.0.iter().map(|(claimed, baseline)| (*claimed, baseline)).chain(known) {
             let steps = steps.remove(claimed).unwrap_or_default();
@@ -81,12 +82,31 @@ impl<'a> BaselineWriter<'a> {
             resources += usize::from(after.is_some() && !is_new && !known.contains_key(claimed));
             entries.push(entry(claimed, after.as_ref()));
         }
+        if entries.is_empty() {
+            return;
+        }
         match cluster.append(entries, "store them").await {
             Ok(()) if resources == 0 => {}
             Ok(()) => journal.emit(Event::BaselinesRecorded { resources }),
             Err(error) => journal.emit(Event::BaselinesNotRecorded { why: &error.to_string() }),
         }
     }
+}
+
+/// The record of the manifest's history, with the versions that the plan has registered and deleted.
+fn history_after(plan: &Plan, journal: &Journal<'_>) -> Option<LogEntry> {
+    let mut planned = plan.external_uses.baselines.history.clone()?;
+    let history = &mut planned.updated;
+    for step in plan.steps.iter().filter(|step| journal.has_taken_effect(step)) {
+        match (&step.change, journal.registered.get(step.id.as_str())) {
+            (Change::RegisterSchema(change), Some(&(id, Some(version)))) if change.before.is_some() => {
+                history.register(change.subject.as_str(), version, id);
+            }
+            (Change::DeleteSubject(change), _) => drop(history.versions.remove(change.subject.as_str())),
+            _ => {}
+        }
+    }
+    planned.into_entry()
 }
 
 /// `None` if the resource was deleted or released.

@@ -76,7 +76,8 @@ fn remainder(reviewed: &Plan, fresh: Plan) -> Option<Plan> {
     let known: BTreeMap<&str, &Step> = reviewed.steps.iter().map(|step| (step.id.as_str(), step)).collect_map();
     let is_reviewed = |step: &Step| known.get(step.id.as_str()).is_some_and(|known| step.does_as_reviewed(known));
     let sees_less = fresh.is_incomplete() && !reviewed.is_incomplete();
-    if fresh.is_blocked() || sees_less || !fresh.steps.iter().all(is_reviewed) {
+    let has_new_problem = fresh.is_blocked() || fresh.problems.iter().any(|it| !reviewed.problems.contains(it));
+    if has_new_problem || sees_less || !fresh.steps.iter().all(is_reviewed) {
         return None;
     }
     let needed: BTreeSet<&str> = fresh.steps.iter().map(|step| step.id.as_str()).collect();

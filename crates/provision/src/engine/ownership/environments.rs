@@ -133,7 +133,7 @@ impl Ownership<'_> {
 
     /// Adds this environment and its protection to the ownership records of declared resources that need no step.
     pub(super) fn record_environment(&self, findings: &mut Findings) {
-        let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
+        let Some(own) = self.desired.environment.as_ref().filter(|_| self.can_apply(findings)) else { return };
         let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.resource()).collect();
         let repairs = std::mem::take(&mut findings.repairs).into_iter();
         let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect_map();

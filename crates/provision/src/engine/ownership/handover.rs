@@ -35,7 +35,7 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
             );
         }
         for name in &adoption.names {
-            if present.iter().all(|claimed| claimed.name() != Some(name)) {
+            if present.iter().all(|claimed| selector(claimed) != Some(name)) {
                 findings.problems.push(unknown(name, "must be declared in this manifest and exist on the cluster"));
             }
         }
@@ -75,7 +75,7 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
         let ours = view.records.iter().filter(|(_, claim)| claim.manifest == *manifest).map(|(claimed, _)| claimed);
         let ours: Vec<&Claimed> = ours.filter(|claimed| names.is_empty() || is_named(claimed, names)).collect();
         for name in names {
-            if ours.iter().all(|claimed| claimed.name() != Some(name)) {
+            if ours.iter().all(|claimed| selector(claimed) != Some(name)) {
                 findings.problems.push(unknown(name, "is not owned by this manifest"));
             }
         }
@@ -131,7 +131,12 @@ fn plan(
 }
 
 fn is_named(claimed: &Claimed, names: &BTreeSet<String>) -> bool {
-    claimed.name().is_some_and(|name| names.contains(name))
+    selector(claimed).is_some_and(|name| names.contains(name))
+}
+
+/// The name that selects a resource. A principal selects all its ACLs.
+fn selector(claimed: &Claimed) -> Option<&String> {
+    if let Claimed::Right(acl) = claimed { Some(&acl.principal) } else { claimed.name() }
 }
 
 /// The declared resources that exist.
@@ -163,7 +168,7 @@ fn unknown(name: &str, why: &str) -> Problem {
     Problem {
         about: name.to_owned(),
         what: format!("`{name}` {why}"),
-        why: "Only topics, subjects and connectors can be selected by name; other resources are included when no name is given."
+        why: "Only topics, subjects, connectors and the ACLs of a principal can be selected by name; other resources are included when no name is given."
             .into(),
         help: "check the spelling; `topology plan` lists the resources".into(),
         details: Vec::new(),

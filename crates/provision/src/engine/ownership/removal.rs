@@ -41,6 +41,7 @@ impl Ownership<'_> {
         let (manifest, foreign) = (&self.claimant.manifest, self.owned_under_same_name().map(ToString::to_string));
         let foreign: Vec<String> = foreign.collect();
         let Some(deletion) = &self.claimant.deletion else {
+            let revoked = self.revoke_removed_access(findings);
             let topics = topics.iter().map(|(name, _)| format!("topic {name}"));
             let subjects = self.removed_subjects().map(|name| format!("subject {name}"));
             let rights = self.removed_acls().filter(|acl| self.successor(&Claimed::Right((*acl).clone())).is_none());
@@ -49,7 +50,7 @@ impl Ownership<'_> {
             let clients = clients.map(|step| step.change.resource().to_string());
             let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
             let shared = removed.filter(|claimed| self.successor(claimed).is_some()).map(ToString::to_string);
-            let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).collect();
+            let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).chain(revoked).collect();
             let things: Vec<String> =
                 things.into_iter().chain(clients).filter(|resource| !staying.contains(resource)).collect();
             if !foreign.is_empty() {
@@ -73,6 +74,7 @@ impl Ownership<'_> {
             self.removed_acls()
                 .map(|acl| Step::new(format!("access/revoke/{acl}"), REMOVED, Change::RevokeRight(acl.clone()))),
         );
+        self.revoke_removed_access(findings);
     }
 
     fn delete_subjects(&self, findings: &mut Findings) {

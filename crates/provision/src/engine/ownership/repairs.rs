@@ -17,7 +17,7 @@ use crate::resource::{Applied, Claimed};
 
 impl Ownership<'_> {
     pub(crate) fn repairs(&self, findings: &Findings) -> Vec<ClaimRepair> {
-        if !findings.problems.is_empty() {
+        if !self.can_apply(findings) {
             return Vec::new();
         }
         let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.resource()).collect();

@@ -3,11 +3,14 @@
 //! A resource has one ownership record, which names the manifest that created it. Other manifests that declare the
 //! resource add their names to that record, and one of them becomes the owner when the first releases it.
 
+use std::collections::BTreeMap;
+
 use super::Ownership;
 use super::handover::hand_over;
 use crate::resource::Claimed;
+use crate::resource::notice::Notice;
 use crate::resource::ownership::Claim;
-use crate::resource::step::{Findings, Step};
+use crate::resource::step::{Findings, Step, WITHDRAWN};
 
 impl Ownership<'_> {
     /// The manifest that becomes the owner of a resource when this manifest removes it.
@@ -20,9 +23,28 @@ impl Ownership<'_> {
         for step in findings.steps.iter_mut().filter(|step| step.change.destroys()) {
             let claimed = step.change.resource();
             let Some(successor) = self.successor(&claimed).cloned() else { continue };
-            let reason = format!("manifest `{successor}` still needs it");
+            let start = if step.withdraws() { format!("{WITHDRAWN} here, but ") } else { String::new() };
+            let reason = format!("{start}manifest `{successor}` still needs it");
             *step = Step { reason, ..hand_over(claimed, Some(self.claimant.manifest.clone()), Some(successor)) };
         }
+    }
+
+    /// Reports the ACLs that this manifest no longer declares, and that stay because of another manifest.
+    pub(super) fn report_shared_acls(&self, findings: &mut Findings) {
+        let (own, mut shared) = (&self.claimant.manifest, BTreeMap::<&String, Vec<String>>::new());
+        for (claimed, claim) in self.records.iter().filter(|(claimed, _)| matches!(claimed, Claimed::Right(_))) {
+            let keeper = match claim.needed_by.first() {
+                Some(successor) if claim.manifest == *own => successor,
+                _ if claim.needed_by.contains(own) => &claim.manifest,
+                _ => continue,
+            };
+            if !claimed.is_declared(self.desired) && self.desired.selects(claimed) && !self.desired.destroys() {
+                shared.entry(keeper).or_default().push(claimed.to_string());
+            }
+        }
+        let notices =
+            shared.into_iter().map(|(manifest, acls)| Notice::AclsOfOther { manifest: manifest.clone(), acls });
+        findings.notices.extend(notices);
     }
 
     /// Adds this manifest to `needed_by`, unless it is the owner.

@@ -18,6 +18,7 @@ use crate::model::packing::SharedMap;
 use crate::resource::Claimed;
 use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
+use crate::resource::ownership::history::AppliedHistories;
 use crate::resource::ownership::{Claim, ClaimLog, ClaimRecord, Claims};
 use crate::resource::state::Recorded;
 
@@ -55,6 +56,7 @@ impl Cluster {
         match scanned {
             Ok(()) => {
                 recorded.baselines = std::mem::take(&mut table.baselines);
+                recorded.histories = std::mem::take(&mut table.histories);
                 Ok(table.into_claims(manifest, recorded))
             }
             Err(error) if is_unauthorized(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
@@ -90,6 +92,7 @@ struct ClaimTable {
     later: BTreeSet<Vec<u8>>,
     external: BTreeMap<Vec<u8>, ExternalUse>,
     baselines: Baselines,
+    histories: AppliedHistories,
     runs: BTreeMap<Key, StoredRecord>,
     /// Whether the steps of each run are stored until its end is read.
     stores_steps: bool,
@@ -98,7 +101,7 @@ struct ClaimTable {
 impl ClaimTable {
     pub(crate) fn add(&mut self, record: &LogRecord<'_>) {
         let Some(key) = record.key() else { return };
-        if self.baselines.ingest(key, record.value()) {
+        if self.baselines.ingest(key, record.value()) || self.histories.ingest(key, record.value()) {
             return;
         }
         if let Ok(run_key) = serde_json::from_slice(key) {

@@ -221,7 +221,8 @@ impl Ownership<'_> {
             let claimed = step.change.resource();
             if self.is_unowned(&claimed) {
                 step.risks.push(format!(
-                    "This manifest does not own {claimed}. If another team manages it, {}, and it is left unchanged.",
+                    "This manifest does not own it. If another team manages it, {}, and it is left unchanged. Otherwise \
+                     run `topology adopt`.",
                     self.external_declaration(&claimed).unwrap_or_default()
                 ));
                 findings.problems.extend(self.implicit_loss(&step.change));

@@ -1,21 +1,23 @@
 //! Formats a plan as a comment on a pull request.
 //!
-//! Risks and problems come first. Each section has a size limit, so that a long section cannot displace another and the
+//! Problems and changes come first. Each section has a size limit, so that a long section cannot displace another and the
 //! whole comment stays below GitHub's limit of 65,536 characters. Names and messages are escaped, because other people
 //! choose them.
 
 pub(crate) mod findings;
 
+use indexmap::IndexMap;
+use topology::Severity;
+
 use self::findings::Findings;
-use super::write_step;
+use super::steps;
 use crate::engine::plan::Plan;
 use crate::engine::runs::revisions::revision_risk;
 use crate::model::problem::Problem;
-use crate::resource::change::Change;
 use crate::resource::notice::Notice;
 use crate::resource::notice::encodings::ChangedEncoding;
 use crate::resource::step::Step;
-use crate::text::{Paint, line};
+use crate::text::{Paint, in_line, line};
 
 /// The maximum size of a comment, less a reserve for the headings and counts of the last section.
 const COMMENT_BYTES: usize = 64_000;
@@ -25,6 +27,9 @@ const WARNING_BYTES: usize = 16_000;
 
 /// The maximum size of each list of affected parties, and of the notices.
 const CONTEXT_BYTES: usize = 5_000;
+
+/// The most lines of changes whose risks are not repeated in a section of their own.
+const SHORT_CHANGE_LINES: usize = 40;
 
 /// The maximum number of characters of one message.
 const MESSAGE_CHARACTERS: usize = 700;
@@ -54,15 +59,20 @@ impl Plan {
         principals: &[String],
         findings: Option<Findings<'_>>,
     ) -> String {
-        let mut text = self.header(review);
+        let diagnostics = findings.iter().flat_map(|findings| findings.diagnostics);
+        let mut text = self.header(review, diagnostics.filter(|found| found.severity == Severity::Error).count());
+        list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
         let encodings = self.notices.iter().filter_map(|notice| match notice {
             Notice::EncodingChanges(ChangedEncoding { risk, .. }) => Some(escape(risk)),
             _ => None,
         });
-        let all_risks =
-            revision_risk(self).map(escape).into_iter().chain(self.steps.iter().flat_map(risks).chain(encodings));
-        list(&mut text, "Risks and irreversible steps", all_risks.collect(), WARNING_BYTES);
-        list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
+        // A short list of changes shows each risk under its step. A long one can hide or omit it.
+        let blocks = steps::blocks(&self.steps, Paint::new(false));
+        let is_long = blocks.iter().flat_map(|block| block.lines()).nth(SHORT_CHANGE_LINES).is_some();
+        let of_steps = if is_long { risks(&self.steps) } else { Vec::new() };
+        let all_risks = revision_risk(self).map(escape).into_iter().chain(of_steps).chain(encodings);
+        let mut warnings = String::new();
+        list(&mut warnings, "Risks and irreversible steps", all_risks.collect(), WARNING_BYTES);
         // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
         let notices = notices.filter(|notice| !matches!(notice, Notice::EncodingChanges(_)));
@@ -78,45 +88,46 @@ impl Plan {
         }
         let mut notes = String::new();
         let notices = notices.iter().map(ToString::to_string).chain(self.external_use_changes());
-        list(&mut notes, "Notices", notices.map(|it| escape(&it)).collect(), CONTEXT_BYTES);
-        let room = |text: &str| COMMENT_BYTES.saturating_sub(text.len() + affected.len() + notes.len());
+        list(
+            &mut notes,
+            "Notices",
+            notices.map(|it| escape(&it.replace(":\n", ": ").replace('\n', "; "))).collect(),
+            CONTEXT_BYTES,
+        );
+        let mut room = COMMENT_BYTES.saturating_sub(text.len() + warnings.len() + affected.len() + notes.len());
+        let mut found = String::new();
         if let Some(findings) = findings {
-            let room = room(&text) / 4 * 3;
-            findings.write(&mut text, room);
+            findings.write(&mut found, room / 4 * 3);
+            room = room.saturating_sub(found.len());
         }
-        let room = room(&text);
-        text += &affected;
-        changes(&mut text, &self.steps, room);
-        text + &notes
+        changes(&mut text, (blocks, self.steps.len()), room);
+        text + &warnings + &affected + &notes + &found
     }
 
-    /// The summary of the plan. A removed declaration has no step without `--delete`, but a reviewer must not miss it.
-    fn headline(&self) -> String {
-        let removed = self.notices.iter().map(|notice| match notice {
-            Notice::LeftManifest { things }
-            | Notice::NotInEnvironment { things, .. }
-            | Notice::SurplusRights { rights: things } => things.len(),
-            _ => 0,
-        });
-        let remark = match removed.sum::<usize>() {
-            0 if self.notices.iter().any(|notice| matches!(notice, Notice::AclsNotOwned { .. })) => {
-                "Principals of this manifest keep ACLs that it neither declares nor owns.".to_owned()
-            }
-            0 => return self.summary(Paint::new(false)),
-            1 => "1 resource is no longer declared, and stays in effect until `apply --delete`.".to_owned(),
-            count => format!("{count} resources are no longer declared, and stay in effect until `apply --delete`."),
+    /// The summary of the plan, with the number of its risks and of the errors, which are listed after the changes.
+    fn headline(&self, errors: usize) -> String {
+        let is_removed = |notice: &Notice| {
+            matches!(
+                notice,
+                Notice::LeftManifest { .. } | Notice::NotInEnvironment { .. } | Notice::SurplusRights { .. }
+            )
         };
-        if self.is_empty() && !self.is_incomplete() {
-            remark
-        } else {
-            format!("{} {remark}", self.summary(Paint::new(false)))
+        let only_removes = self.is_empty() && !self.is_incomplete() && self.notices.iter().any(is_removed);
+        let mut headline = self.remark().filter(|_| only_removes).unwrap_or_else(|| self.summary(Paint::new(false)));
+        let risky = self.steps.iter().filter(|step| !step.risks.is_empty()).count();
+        if risky > 0 {
+            headline += &format!(" {} risks.", super::counted(risky, "step has", "steps have"));
         }
+        if errors > 0 {
+            headline += &format!(" The findings have {}.", super::counted(errors, "error", "errors"));
+        }
+        headline
     }
 
-    fn header(&self, Review { manifest, cost, .. }: Review<'_>) -> String {
+    fn header(&self, Review { manifest, cost, .. }: Review<'_>, errors: usize) -> String {
         let environment = self.target.as_ref().and_then(|target| target.environment.as_deref()).unwrap_or_default();
         let mut text = title(manifest, environment);
-        line(&mut text, 0, format!("**{}**", escape(&self.headline())));
+        line(&mut text, 0, format!("**{}**", escape(&self.headline(errors))));
         let target = self.target.as_ref().map(|target| format!("Target: {}", target.describe(&self.cluster_id)));
         for paragraph in target.as_deref().into_iter().chain(cost) {
             line(&mut text, 0, format!("\n{}", escape(paragraph.trim())));
@@ -130,10 +141,15 @@ fn title(manifest: &str, environment: &str) -> String {
     format!("<!-- topology-plan: {manifest} {environment} -->\n### Plan of `{manifest}` for `{environment}`\n\n")
 }
 
-fn risks(step: &Step) -> Vec<String> {
-    let lost = step.change.reversal(None).lost.filter(|_| !matches!(step.change, Change::Replicas(_)));
-    let lost = lost.map(|lost| format!("This cannot be undone. {lost}"));
-    step.risks.iter().chain(&lost).map(|risk| escape(&format!("`{}`: {risk}", step.id))).collect()
+/// Each risk once, with the steps that have it.
+fn risks(steps: &[Step]) -> Vec<String> {
+    let mut risks: IndexMap<String, Vec<String>> = IndexMap::new();
+    for step in steps {
+        for risk in step.risks.iter().cloned().chain(steps::irreversibility(step)) {
+            risks.entry(risk).or_default().push(format!("`{}`", step.id));
+        }
+    }
+    risks.iter().map(|(risk, ids)| format!("{}: {}", escape(&in_line(ids)), escape(risk))).collect()
 }
 
 fn problem(problem: &Problem) -> String {
@@ -155,18 +171,14 @@ fn list(text: &mut String, title: &str, items: Vec<String>, room: usize) {
     count_omitted(text, omitted);
 }
 
-fn changes(text: &mut String, steps: &[Step], room: usize) {
-    if steps.is_empty() {
+fn changes(text: &mut String, (blocks, steps): (Vec<String>, usize), room: usize) {
+    if steps == 0 {
         return;
     }
-    let block = |step: &Step| {
-        let mut block = String::new();
-        write_step(&mut block, step, Paint::new(false));
-        // Only three backticks in a row could close the fence.
-        block.replace("``", "` ` ")
-    };
-    let (shown, omitted) = fitting(steps.iter().map(block), room);
-    line(text, 0, format!("\n#### Changes ({})\n\n```diff\n{shown}```", steps.len()));
+    // Only three backticks in a row could close the fence.
+    let blocks = blocks.into_iter().map(|block| block.replace("``", "` ` "));
+    let (shown, omitted) = fitting(blocks, room);
+    line(text, 0, format!("\n#### Changes ({steps})\n\n```diff\n{shown}```"));
     count_omitted(text, omitted);
 }
 

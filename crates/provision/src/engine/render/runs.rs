@@ -1,6 +1,6 @@
 //! Formats a recorded run.
 
-use super::write_step;
+use super::steps;
 use crate::model::run::Outcome;
 use crate::resource::run::{Fate, Run, RunStep};
 use crate::resource::step::Step;
@@ -13,7 +13,7 @@ impl Run {
         let mut text = String::new();
         for RunStep { id, reason, change, fate, .. } in &self.steps {
             let step = Step::new(id.clone(), reason, change.clone());
-            write_step(&mut text, &step, paint);
+            text += &steps::block(&step, paint);
             line(&mut text, 4, shown(fate, paint));
         }
         text

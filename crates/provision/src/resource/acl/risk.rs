@@ -20,7 +20,7 @@ use crate::client::cluster::ownership_log::CLAIMS_TOPIC;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
 use crate::resource::state::{Desired, Observed};
-use crate::resource::step::{Findings, Step};
+use crate::resource::step::{Findings, MANUAL_CHANGE, Step};
 
 /// The prefix of the risk of deleting an ordinary ALLOW ACL.
 const REVOKED: &str = "Clients that authenticate as";
@@ -89,9 +89,21 @@ pub(crate) fn assess(desired: &Desired, observed: &Observed, findings: &mut Find
 /// Whether a step that changes an ACL has a risk that its reviewer was not shown.
 pub(crate) fn exceeds(step: &Step, reviewed: &Step) -> bool {
     // Plans saved by earlier releases state no risk for deleting an ACL, although the loss of access is implied.
-    let is_implied = |risk: &str| risk.starts_with(REVOKED) && !reviewed.reason.ends_with(REDUNDANT);
+    let is_implied = |risk: &str| {
+        risk.starts_with(MANUAL_CHANGE) || (risk.starts_with(REVOKED) && !reviewed.reason.ends_with(REDUNDANT))
+    };
     matches!(step.change, Change::GrantRight(_) | Change::RevokeRight(_))
         && step.risks.iter().any(|risk| !reviewed.risks.contains(risk) && !is_implied(risk))
+}
+
+/// Whether a risk of this module says that a client loses access.
+pub(crate) fn locks_out(risk: &str) -> bool {
+    risk.contains(" locked out") || risk.contains(" loses its own access")
+}
+
+/// Whether a risk of this module says that a client gains access.
+pub(crate) fn widens_access(risk: &str) -> bool {
+    risk.starts_with("Without the denial") || risk.starts_with("No ACL remains")
 }
 
 impl<'a> AclTransition<'a> {

@@ -20,6 +20,11 @@ impl Display for Notice {
         Notice::Partial { targets } => {
             format!("Partial plan: limited to {}, with dependencies. Other resources may differ from the manifest", in_line(targets))
         }
+        Notice::LeftOut { changes, .. } if changes.is_empty() => "No step depends on these problems".to_owned(),
+        Notice::LeftOut { changes, .. } => format!("Left out until the problems are solved:\n    {}", listed(changes)),
+        Notice::AclsOfOther { manifest, acls } => {
+            format!("No longer declared here, but still in effect, because manifest {manifest} declares them:\n    {}", listed(acls))
+        }
         Notice::AclsOfStrimzi => "Strimzi's User Operator deletes ACLs that no KafkaUser declares. Deploy them with `topology export \
             kubernetes`, or list their users in the operator's STRIMZI_IGNORED_USERS_PATTERN"
             .to_owned(),

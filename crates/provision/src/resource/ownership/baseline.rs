@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use topology::internal::access::Acl;
 
+use super::history::PlannedHistory;
 use crate::client::cluster::ownership_log::LogEntry;
 use crate::resource::Claimed;
 
@@ -49,6 +50,8 @@ pub(crate) struct PlannedBaselines {
     pub(crate) known: BTreeMap<Claimed, Baseline>,
     /// The resources whose state before the first step becomes their baseline.
     pub(crate) missing: BTreeSet<Claimed>,
+    /// The history of the manifest, which is written together with the baselines.
+    pub(crate) history: Option<PlannedHistory>,
 }
 
 /// The record key. Its stored form never changes.

@@ -11,7 +11,7 @@ use crate::resource::{Applied, Claimed};
 const ANY_USER: &str = "User:*";
 
 /// The direct dependencies of each resource.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Dependencies(BTreeMap<Claimed, Vec<Claimed>>);
 
 impl Dependencies {
@@ -33,6 +33,17 @@ impl Dependencies {
             found.insert(resource);
         }
         found
+    }
+
+    /// The direct dependents of each resource.
+    pub(super) fn reversed(self) -> Self {
+        let mut dependents = Self::default();
+        for (resource, needed) in self.0 {
+            for needed in needed {
+                dependents.add(needed, [resource.clone()]);
+            }
+        }
+        dependents
     }
 
     fn add(&mut self, resource: Claimed, needed: impl IntoIterator<Item = Claimed>) {

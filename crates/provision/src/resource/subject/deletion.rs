@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::model::Subject;
 use crate::resource::change::Change;
 use crate::resource::notice::Notice;
 use crate::resource::state::{Desired, Observed};
@@ -16,6 +17,18 @@ pub struct DeletableSubjects {
     pub(super) stored_referrers: BTreeMap<String, BTreeSet<Referrer>>,
     /// The subjects that have only soft-deleted versions. Read only for a permanent deletion.
     pub(crate) soft_deleted: BTreeSet<String>,
+    /// The subjects to which the manifest has added versions after the declared one, if it deletes those.
+    pub(crate) newer: BTreeMap<Subject, NewerThanDeclared>,
+}
+
+/// The versions of a subject after the declared one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NewerThanDeclared {
+    pub(crate) declared: u32,
+    /// Those that this manifest has registered, in ascending order.
+    pub(crate) own: Vec<u32>,
+    /// The last of the others.
+    pub(crate) latest_other: Option<u32>,
 }
 
 /// A schema that references a subject.

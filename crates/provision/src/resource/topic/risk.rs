@@ -20,13 +20,14 @@ pub(crate) const TOPIC_DELETED: &str = "the topic is deleted";
 /// Settings that do not affect the copies of a rename as they affect an existing topic.
 const IRRELEVANT_TO_COPIES: [&str; 2] = ["message.timestamp.type", "remote.storage.enable"];
 
+/// The risks of adding partitions to a topic whose records have keys.
+pub const KEYS_MOVE: [&str; 2] = [
+    "New records of a key may go to a different partition than its old ones.",
+    "Per-key ordering breaks at that point, and the partitioned state of services no longer matches the keys.",
+];
+
 pub(crate) fn added_partitions() -> Vec<Risk> {
-    vec![
-        Risk::disruption("New records of a key may go to a different partition than its old ones."),
-        Risk::disruption(
-            "Per-key ordering breaks at that point, and the partitioned state of services no longer matches the keys.",
-        ),
-    ]
+    KEYS_MOVE.map(Risk::disruption).into()
 }
 
 impl<'a> Assessor<'a> {

@@ -279,7 +279,7 @@ fn a_team_cannot_allow_the_findings_of_another() {
     let wide = "topics: { wide: { value: string, partitions: 5000 } }";
     let taking = "include: ../billing/team.yaml\nallow: { topic::too-many-partitions: mine }";
     assert!(codes(taking, wide).contains(&"topic::too-many-partitions"));
-    let clicks = "schemas: { click: click.json }\ntopics: { clicks: { value: click } }\n";
+    let clicks = "schemas: { click: click.json }\ntopics: { clicks: { value: click } }\nproducers: { web: { topics: [clicks] } }\n";
     let allow = "allow: { schema::any-json: mine }";
     let naming = format!("schemas: {{ mine: ../billing/click.json }}\n{allow}");
     assert!(codes(&naming, clicks).contains(&"schema::any-json"));

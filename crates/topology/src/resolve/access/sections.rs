@@ -21,6 +21,7 @@ use crate::grammar::access::ACCESS;
 use crate::internal::ir::{Access, AccessOverride, Clients, EnvironmentAccess, Grant, Quota, TopicId, User};
 use crate::kafka::acl::Acl;
 use crate::source::{Location, Sources, Spanned};
+use crate::syntax::Kind;
 
 /// The `access` of all files, either outside of `environments` or in one environment.
 struct Entries<'t> {
@@ -117,7 +118,9 @@ impl<'t> Reader<'_, '_, 't> {
             sections.iter().filter_map(|field| Fields::read(&ACCESS, None, field.key, field.value, findings)).collect();
         let all = |key: &str| sections.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
         let mut items = |key: &str, expected: &str| -> Vec<Field<'t>> {
-            let lists = all(key).into_iter().filter(|list| list.items(expected, findings).is_some());
+            // Removing the last entry of a list leaves its key without a value.
+            let lists = all(key).into_iter().filter(|list| !matches!(list.value.kind(), Kind::Null));
+            let lists = lists.filter(|list| list.items(expected, findings).is_some());
             lists.flat_map(|list| list.one_or_many()).collect()
         };
         let grants = items("grants", "a list of grants");

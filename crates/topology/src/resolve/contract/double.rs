@@ -28,7 +28,12 @@ pub(in crate::resolve) fn first_use(topics: &Section<'_>) -> Option<Location> {
 pub(super) fn draft(used: Location, files: &mut Files<'_, '_>) -> Draft<'static> {
     let source = files.project.sources.add(DOUBLE_SCHEMA_PATH, "\"double\"");
     let name = NAME.parse().expect("it is a valid name");
-    Draft::new((Spanned::new(NAME, used), name), Spanned::new(DOUBLE_SCHEMA_PATH.to_owned(), used), source, Format::Avro)
+    Draft::new(
+        (Spanned::new(NAME, used), name),
+        Spanned::new(DOUBLE_SCHEMA_PATH.to_owned(), used),
+        source,
+        Format::Avro,
+    )
 }
 
 pub(in crate::resolve) fn is_double(payload: Payload, schemas: &[Schema]) -> bool {

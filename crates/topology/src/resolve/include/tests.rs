@@ -99,8 +99,11 @@ fn an_override_does_not_change_the_default_environment() {
 fn an_allowance_covers_the_files_below_it() {
     let allow = "allow: { topic::unused: planned }\n";
     let [a, b] = ["a", "b"].map(|name| format!("topics: {{ {name}: {{ value: string }} }}\n"));
-    assert_eq!(findings(&format!("{allow}include: a.yaml"), &[("a.yaml", &a)]), "");
-    let beside = findings("include: [a.yaml, b.yaml]", &[("a.yaml", &format!("{allow}{a}")), ("b.yaml", &b)]);
+    assert_eq!(findings(&format!("{allow}include: a.yaml\nlints: {{ topic::unused: warn }}"), &[("a.yaml", &a)]), "");
+    let beside = findings(
+        "include: [a.yaml, b.yaml]\nlints: { topic::unused: warn }",
+        &[("a.yaml", &format!("{allow}{a}")), ("b.yaml", &b)],
+    );
     assert!(beside.contains("topic `b` is not used") && !beside.contains("`a`"), "{beside}");
 }
 

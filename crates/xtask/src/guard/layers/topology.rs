@@ -31,14 +31,14 @@ pub(super) const CRATE: Layered = Layered {
         &["compatibility"],
         &["explain"],
         &["load"],
-        &["check"],
+        &["check", "causes"],
         // Import
         &["import"],
         &["convert"],
         // Editor
         &["json_schema", "editor"],
         &["fix", "edit"],
-        &["pull", "upgrade"],
+        &["pull", "reimport", "upgrade"],
         // The released API
         &["facade"],
         &["shared"],

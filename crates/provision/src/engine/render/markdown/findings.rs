@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use topology::internal::by_cause;
 use topology::internal::compatibility::ROLL_OUT;
 use topology::name::{EnvironmentName, TopologyName};
 use topology::source::Sources;
@@ -9,6 +10,9 @@ use topology::{Diagnostic, Severity};
 
 use super::{COMMENT_BYTES, escape, fitting, title};
 use crate::text::line;
+
+/// How many further findings of one cause are listed.
+const OTHERS_SHOWN: usize = 3;
 
 /// The findings that a comment shows.
 #[derive(Clone, Copy, Debug)]
@@ -62,10 +66,11 @@ impl Findings<'_> {
         if findings.is_empty() {
             return;
         }
-        let explained = findings.iter().map(|finding| self.headline(finding) + &explanation(finding));
+        let causes = by_cause(findings.iter().copied());
+        let explained = causes.iter().map(|cause| self.headline(cause) + &explanation(cause));
         let (shown, omitted) = match fitting(explained, room) {
             all @ (_, 0) => all,
-            _ => fitting(findings.iter().map(|finding| self.headline(finding)), room),
+            _ => fitting(causes.iter().map(|cause| self.headline(cause)), room),
         };
         line(text, 0, format!("\n#### {title} ({})\n\n{}", findings.len(), shown.trim_end()));
         if omitted > 0 {
@@ -77,7 +82,8 @@ impl Findings<'_> {
         }
     }
 
-    fn headline(self, finding: &Diagnostic) -> String {
+    fn headline(self, cause: &[&Diagnostic]) -> String {
+        let finding = cause[0];
         let severity = match finding.severity {
             Severity::Error => "Error",
             Severity::Warning => "Warning",
@@ -88,13 +94,20 @@ impl Findings<'_> {
             escape(&format!("at `{file}:{}`", self.sources.line_column(label.location).line))
         });
         let location = location.map(|location| format!(" {location}")).unwrap_or_default();
-        format!("- **{severity}**: {} (`{}`{location})\n", escape(&finding.message), finding.code)
+        let others = if cause.len() > 1 { format!(", and {} more like it", cause.len() - 1) } else { String::new() };
+        format!("- **{severity}**: {} (`{}`{location}){others}\n", escape(&finding.message), finding.code)
     }
 }
 
-fn explanation(finding: &Diagnostic) -> String {
+fn explanation(cause: &[&Diagnostic]) -> String {
+    let finding = cause[0];
+    let others = cause
+        .iter()
+        .filter(|other| other.message != finding.message)
+        .take(OTHERS_SHOWN)
+        .map(|other| format!("  - Also: {}\n", escape(&other.message)));
     let why = finding.note.iter().map(|note| format!("  - Why: {}\n", escape(note)));
-    why.chain(finding.help.iter().map(|help| format!("  - Help: {}\n", escape(help)))).collect()
+    why.chain(finding.help.iter().map(|help| format!("  - Help: {}\n", escape(help)))).chain(others).collect()
 }
 
 #[cfg(test)]
@@ -102,7 +115,10 @@ mod tests {
     use super::*;
 
     fn comment(warnings: usize) -> String {
-        let warning = |index| Diagnostic::warning("a::b", format!("<b> number {index}")).note("long ".repeat(100));
+        let cause = |index: usize| format!("{index:b}").replace('0', "o").replace('1', "i");
+        let warning = |index| {
+            Diagnostic::warning("a::b", format!("<b> number {index}")).note("long ".repeat(100) + &cause(index))
+        };
         let mut diagnostics: Vec<Diagnostic> = (0..warnings).map(warning).collect();
         diagnostics.extend([Diagnostic::error("a::c", "broken"), Diagnostic::advice(ROLL_OUT, "billing first")]);
         let findings = Findings { sources: &Sources::default(), diagnostics: &diagnostics, revision: None };

@@ -41,7 +41,8 @@ pub(crate) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
         (None, latest) => {
             let differences = differences(wanted, desired, registry, seen);
             let stored = as_stored_for_other_keys(name, desired, registry);
-            let step = register(name, stored.as_ref().unwrap_or(wanted), planned.as_ref().or(latest), (desired, registry));
+            let step =
+                register(name, stored.as_ref().unwrap_or(wanted), planned.as_ref().or(latest), (desired, registry));
             findings.steps.push(Step { differences, ..step });
             findings.problems.extend(forbidden_by_mode(name, wanted, seen));
         }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::client::registry::wire::{Listing, Refusal, SchemaVersion};
 use crate::client::registry::{Client, encode};
 use crate::model::error::{Error, Reason};
-use crate::resource::subject::deletion::{DeletableSubjects, Referrer};
+use crate::resource::state::{Desired, Observed};
+use crate::resource::subject::deletion::{DeletableSubjects, NewerThanDeclared, Referrer};
 use crate::resource::subject::model::ObservedRegistry;
 
 impl Client {
@@ -18,6 +19,49 @@ impl Client {
             referrers.insert(subject, found);
         }
         Ok(DeletableSubjects { referrers, ..DeletableSubjects::default() })
+    }
+
+    /// Finds the versions that the manifest has registered after the declared ones, and their referrers.
+    pub(crate) async fn add_newer_versions(&self, desired: &Desired, observed: &mut Observed) -> Result<(), Error> {
+        let history = observed.recorded.histories.of(desired);
+        let pending = history.versions.into_iter().filter_map(|(name, registered)| {
+            let (subject, _) = desired.subjects.get_key_value(name.as_str())?;
+            let seen = observed.registry.as_ref()?.subjects.get(subject)?;
+            let (declared, latest) = (seen.declared_version?, seen.latest.as_ref()?.version);
+            let is_read_only = seen.effective_mode.as_deref().is_some_and(|mode| mode.starts_with("READONLY"));
+            // A state store has values of the newer version, and a pinned key may be written with it.
+            let is_kept = desired.internal_subjects.contains(&name) || desired.keeps_versions(subject) || is_read_only;
+            let subject = (declared < latest && !is_kept).then(|| subject.clone())?;
+            Some(move |client: &Self| (client.newer_versions(&name, (declared, latest), &registered), subject))
+        });
+        let pending: Vec<_> = pending.collect();
+        for (found, subject) in self.read_each(pending).await {
+            let found = found.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?;
+            if !found.own.is_empty() {
+                observed.deletable.referrers.extend(self.deletable(vec![subject.to_string()]).await?.referrers);
+                observed.deletable.newer.insert(subject, found);
+            }
+        }
+        Ok(())
+    }
+
+    /// A permanent deletion frees the number of a version, so its id must match too.
+    fn newer_versions(
+        &self,
+        subject: &str,
+        (declared, latest): (u32, u32),
+        registered: &BTreeMap<u32, u32>,
+    ) -> Result<NewerThanDeclared, Refusal> {
+        let mut newer = NewerThanDeclared { declared, own: Vec::new(), latest_other: None };
+        for number in self.versions_up_to(subject, latest)?.into_iter().filter(|number| *number > declared) {
+            match registered.get(&number) {
+                Some(id) if self.version(subject, number, false)?.is_some_and(|found| found.id == *id) => {
+                    newer.own.push(number);
+                }
+                _ => newer.latest_other = Some(number),
+            }
+        }
+        Ok(newer)
     }
 
     /// Adds what a permanent deletion also depends on: the soft-deleted subjects, and the references of soft-deleted
