@@ -6,6 +6,8 @@ mod plain_key;
 #[cfg(feature = "admin")]
 pub mod adoption;
 pub mod bytes_root;
+#[cfg(feature = "admin")]
+pub mod description;
 pub mod dropped;
 pub mod savepoint;
 #[cfg(feature = "admin")]
@@ -15,6 +17,8 @@ pub mod migration_status;
 #[cfg(feature = "admin")]
 pub mod reported;
 pub mod rfc_3339;
+#[cfg(feature = "admin")]
+pub mod wanted_flow;
 
 pub use encoding::{SchemaText, encode_identically};
 pub use plain_key::escape_like_connect;

@@ -17,6 +17,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::internal::description::WINDOW;
+use crate::internal::migration::EARLIER_PARTIALS;
+use crate::internal::reported;
 pub use functions::{FunctionIndex, Reachable};
 pub use source::{included_paths, references, tokens};
 
@@ -31,9 +34,7 @@ pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
 /// The property that a migration to a longer grace period records: the event time up to which windows had closed.
 pub(crate) const CLOSED_UNTIL: &str = "closed until";
 
-/// The property that describes the windows of an aggregation.
-pub(crate) const WINDOW: &str = "its window";
-/// The property in which migrations list its earlier windows. The number is the format version.
+/// The property in which migrations list the earlier windows of an aggregation. The number is the format version.
 pub(crate) const EARLIER_WINDOWS: &str = "earlier windows 1";
 
 /// Property values, keyed by a description that names the property in error messages. When two identities are compared,
@@ -163,7 +164,7 @@ impl StateIdentity {
         for (name, dependency) in &mut self.dependencies {
             let Some(names) = dependency.names.take() else { continue };
             let reachable = functions.reachable(names.iter().map(String::as_str));
-            if name == crate::internal::reported::UPSTREAM_CODE {
+            if name == reported::UPSTREAM_CODE {
                 dependency.steps = reachable.named_digests();
                 continue;
             }
@@ -197,8 +198,12 @@ impl StateIdentity {
         if let Some(order) = self.order_of(recorded) {
             adopted.fields = reordered(&self.fields, &order);
         }
-        if let Some(time) = recorded.properties.get(CLOSED_UNTIL) {
-            adopted.properties.insert(CLOSED_UNTIL.to_owned(), time.clone());
+        if adopted.fields != self.fields {
+            let names = self.fields.iter().map(|field| (field.name.clone(), String::new()));
+            reported::record(&mut adopted, reported::DECLARED_ORDER, names.collect());
+        }
+        for what in [CLOSED_UNTIL, EARLIER_PARTIALS] {
+            adopted.properties.extend(recorded.properties.get(what).map(|value| (what.to_owned(), value.clone())));
         }
         if let Some(list) = recorded.properties.get(EARLIER_WINDOWS)
             && self.properties.get(WINDOW) == recorded.properties.get(WINDOW)
@@ -341,7 +346,7 @@ pub fn reordered<T: Clone>(items: &[T], order: &[usize]) -> Vec<T> {
     order.iter().map(|position| &items[*position]).chain(&items[order.len()..]).cloned().collect()
 }
 
-fn changed<'p>(own: &'p Properties, recorded: &Properties) -> Option<&'p str> {
+pub(crate) fn changed<'p>(own: &'p Properties, recorded: &Properties) -> Option<&'p str> {
     let mut changed = own.iter().filter(|(what, value)| recorded.get(*what).is_some_and(|other| other != *value));
     changed.next().map(|(what, _)| what.as_str())
 }

@@ -40,7 +40,7 @@ pub(crate) use delete_records::DeleteRecords;
 pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
 pub(crate) use gauge::{FetchLimit, QueueGauge, QueueReading};
-pub(crate) use group_members::{describe_group, group_members};
+pub(crate) use group_members::{GroupDescription, describe_group, group_members};
 pub(crate) use headers::{Header, Headers};
 pub(crate) use host_name::host_name;
 pub(crate) use memory::{return_large_blocks, share_arenas, wait_for_clients};

@@ -257,8 +257,13 @@ pub(crate) fn committed_pairs(cluster: &dyn Servers, topic: &str) -> Vec<(Vec<u8
 
 /// All records of a topic, except those of open or aborted transactions.
 pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
-    let settings =
-        [("group.id", "readers-of-committed"), ("enable.auto.commit", "false"), ("enable.partition.eof", "true")];
+    let settings = [
+        ("group.id", "readers-of-committed"),
+        ("enable.auto.commit", "false"),
+        ("enable.partition.eof", "true"),
+        // Only an empty fetch reports the end, and under traffic a long one is never empty.
+        ("fetch.wait.max.ms", "20"),
+    ];
     let consumer: BaseConsumer = client(cluster, &settings);
     let metadata = retry(|| consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT));
     let partitions = metadata.topics()[0].partitions().len();

@@ -13,6 +13,9 @@ pub(crate) enum ExportCommand {
         /// Directory for `dashboard.json` and `alerts.yaml`. Existing files are overwritten.
         #[arg(value_name = "DIR")]
         folder: PathBuf,
+        /// Where you publish the directory `docs` of the manual. Each alert links to its remedy there.
+        #[arg(long, value_name = "URL", default_value = "docs", value_parser = manual_url)]
+        manual_url: String,
     },
     /// Write Kubernetes resources: workloads, KEDA autoscaling, and Strimzi clusters, topics and users
     #[command(after_help = "Examples:\n  topology export kubernetes --namespace shop | kubectl apply -f -\n  \
@@ -130,5 +133,12 @@ pub(crate) struct ExportCredentials {
 impl ExportCredentials {
     pub(crate) fn get(&self) -> Credentials {
         Credentials { shared_login: self.shared_login, no_http_token: self.no_http_token }
+    }
+}
+
+fn manual_url(text: &str) -> Result<String, String> {
+    match text.chars().find(|character| !character.is_ascii_graphic() || "\"\\{}".contains(*character)) {
+        Some(other) => Err(format!("a URL cannot contain {other:?}")),
+        None => Ok(text.trim_end_matches('/').to_owned()),
     }
 }

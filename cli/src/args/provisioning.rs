@@ -108,6 +108,9 @@ pub(crate) struct ApplyArgs {
     /// Replace this commit, which was applied last, although the checkout does not contain it, as in a rollback.
     #[arg(long, value_name = "COMMIT", value_parser = commit_digits)]
     pub(crate) supersede: Option<String>,
+    /// Let the next rollout delete these stored values when it migrates, such as `report.totals.average`.
+    #[arg(long, value_name = "PROCESSOR.STAGE.FIELD,...", value_delimiter = ',')]
+    pub(crate) delete_values: Vec<String>,
     /// Apply everything except connectors, without contacting Kafka Connect.
     #[arg(long, conflicts_with_all = ["plan", "delete"])]
     pub(crate) skip_connectors: bool,

@@ -5,7 +5,7 @@ use std::path::Path;
 use operate::internal::invocation::invocation;
 use operate::internal::local::worker::LocalWorker;
 use operate::internal::passwords;
-use operate::internal::plan::{self, PlanInputs, PlanReport, PlanRequest, RefusalMarks};
+use operate::internal::plan::{self, PlanInputs, PlanReport, PlanRequest, RefusalMarks, WantedFlows};
 use provision::claims::Deletion;
 use provision::internal::Admission;
 use provision::{Connection, Plan, Purpose};
@@ -88,6 +88,7 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
         plan::require_matches(&report)?;
     }
     let mut marks = RefusalMarks::of(&report);
+    let flows = WantedFlows::of(request, &report, &args.delete_values)?;
     let PlanReport { plan, desired, observed, .. } = report;
     match plan::refuse_conflicts(request.topology, &plan).and_then(|()| plan::refuse_new_paths(request.topology, &plan))
     {
@@ -138,6 +139,10 @@ fn plan_and_apply(inputs: &ApplyInputs<'_>, terminal: Terminal) -> Result<Option
     for processor in marks.processors() {
         terminal
             .step("Marked", &format!("the offsets of `{processor}`, which will not start until the remedy is applied"));
+    }
+    // An instance that is already waiting migrates at once, and then needs the new topics and schemas.
+    if matches!(status, Ok(ExitStatus::Clean)) {
+        flows.record(&connection, &terminal)?;
     }
     status.map(Some)
 }

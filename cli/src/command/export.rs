@@ -25,9 +25,13 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     let environment = || scope.global.environment(topology);
     let manifest = &project.manifest.to_string_lossy();
     match command {
-        ExportCommand::Grafana { folder } => {
+        ExportCommand::Grafana { folder, manual_url } => {
             environment()?;
-            write(folder, &grafana::files(topology), scope)?;
+            let mut files = grafana::files(topology);
+            for file in &mut files {
+                file.text = file.text.replace("runbook_url: \"docs/", &format!("runbook_url: \"{manual_url}/"));
+            }
+            write(folder, &files, scope)?;
         }
         ExportCommand::Kubernetes { namespace, allow_from, console, credentials, image, output, previous } => {
             let environment = environment()?;

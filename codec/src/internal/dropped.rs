@@ -33,11 +33,6 @@ impl DroppedStages {
         }
     }
 
-    /// Whether a line of a report is about a dropped stage.
-    pub fn is_line(line: &str) -> bool {
-        line.ends_with(ROWS_STAY) || line.ends_with(NEVER_EMITTED)
-    }
-
     /// Returns whether the results of this holder for `topic` are dropped.
     fn add(&mut self, flow: &PendingResults, topic: &str, holder: &str) -> bool {
         let is_stranded = flow.stranded_among(std::iter::once((topic, holder))).is_some();

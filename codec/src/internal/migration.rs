@@ -19,11 +19,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::description;
 use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
 pub use derivation::{Derivation, SinkChanges};
 pub use emptying::{Force, shared_retractions};
-pub use fields::{FieldChange, Verb, field_changes, field_sources};
+pub use fields::{FieldChange, Verb, compares, field_changes, field_sources};
 pub use returning::Returning;
 pub use window::{EarlierWindows, WindowChange, WindowDefinition, earlier_windows};
 
@@ -39,8 +40,8 @@ pub const COMPARED_FIELD: &str = "compared: ";
 pub const NULLABLE_SUM: &str = "nullable sum: ";
 /// The name of the dependency of the kind [`DependencyKind::Comparisons`].
 pub const COMPARISONS: &str = "comparisons";
-/// Starts the property that has the type of the records in a repartition topic.
-pub const REPARTITIONED_TYPE: &str = "the value type in the repartition topic of ";
+/// The property in which a migration describes the partial aggregates that were in flight. The number is the format version.
+pub const EARLIER_PARTIALS: &str = "earlier partial aggregates 1";
 
 /// What a migration does to one store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,8 +127,20 @@ impl Migration {
 
     /// Whether stored values are deleted, or rows become stale.
     pub fn loses_values(&self) -> bool {
-        self.fields.iter().any(|field| matches!(field.verb, Verb::Restart | Verb::Drop))
-            || self.derivation.as_ref().is_some_and(|derivation| derivation.may_lose_history)
+        self.deleted_values().next().is_some() || self.has_other_losses()
+    }
+
+    /// The fields whose stored values are deleted, as `STAGE.FIELD`, or as `STAGE` if that has only one value.
+    pub fn deleted_values(&self) -> impl Iterator<Item = String> {
+        let deleted = self.fields.iter().filter(|field| matches!(field.verb, Verb::Restart | Verb::Drop));
+        deleted.map(
+            |field| if field.name.is_empty() { self.stage.clone() } else { format!("{}.{}", self.stage, field.name) },
+        )
+    }
+
+    /// Whether something is lost that no field names.
+    pub fn has_other_losses(&self) -> bool {
+        self.derivation.as_ref().is_some_and(|derivation| derivation.may_lose_history)
             || !self.stale.is_empty()
             || !self.discarded.is_empty()
     }
@@ -172,8 +185,8 @@ impl Migration {
             let adopted = own.adopt(&StateIdentity { is_empty: true, ..migrated })?;
             return Ok(StateIdentity { fields: own.fields.clone(), grace, ..adopted });
         }
-        // No record is in flight at a savepoint.
-        migrated.properties.retain(|what, _| !what.starts_with(REPARTITIONED_TYPE));
+        // The service checks that no record of another type is in flight.
+        migrated.properties.retain(|what, _| !description::is_repartitioned_type(what));
         let settled: Vec<&String> = self.derivation.iter().flat_map(|it| &it.stages).chain(&self.stale).collect();
         let settled = own.dependencies.iter().filter(|(_, dependency)| settled.contains(&&dependency.stage));
         migrated.dependencies.extend(settled.map(|(name, dependency)| (name.clone(), dependency.clone())));

@@ -13,6 +13,12 @@ pub const UPSTREAM_CODE: &str = "upstream code";
 /// What the partial aggregates of an aggregation depend on, beyond its state. Absent if it cannot get any.
 pub const PARTIALS: &str = "partial aggregates";
 
+/// The step of [`PARTIALS`] that is `true` if a window needs its late records.
+pub const LATE_RECORDS: &str = "late records";
+
+/// The fields of an aggregation in the order of its manifest and its partial aggregates, if its changelog has another.
+pub const DECLARED_ORDER: &str = "declared order";
+
 /// The name and the original name of the stage from whose rows a migration can recompute this store.
 pub const DERIVED_FROM: &str = "derived from";
 
@@ -42,5 +48,5 @@ pub fn steps<'i>(identity: &'i StateIdentity, part: &str) -> Option<&'i [(String
 
 /// Whether the name of a dependency is that of one of these parts.
 pub fn is_part(name: &str) -> bool {
-    [UPSTREAM, UPSTREAM_CODE, PARTIALS, DERIVED_FROM, DERIVABLE].contains(&name)
+    [UPSTREAM, UPSTREAM_CODE, PARTIALS, DECLARED_ORDER, DERIVED_FROM, DERIVABLE].contains(&name)
 }

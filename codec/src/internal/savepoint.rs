@@ -21,7 +21,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 pub use cluster::{GroupTopics, INTERNAL_SUFFIXES, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
-pub use drain::{Backlog, Step, drain, empty_group, next_step};
+pub use drain::{Backlog, Drain, Step, drain, empty_group, next_step};
 pub use lease::Lease;
 
 use crate::flow_record::FlowRecord;

@@ -6,47 +6,65 @@ groups:
         expr: kminion_exporter_up == 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Some metadata cannot be read from the cluster or the registry; the console shows details" }
+        annotations:
+          summary: "Some metadata cannot be read from the cluster or the registry; the console shows details"
+          runbook_url: "docs/reference/console.md#stale-data"
       - alert: ConsoleDataStale
         expr: topology_poll_stale == 1
         for: 2m
         labels: { severity: warning }
-        annotations: { summary: "The console has no current data from its {{ $labels.source }} poll, so other alerts may be wrong or missing" }
+        annotations:
+          summary: "The console has no current data from its {{ $labels.source }} poll, so other alerts may be wrong or missing"
+          runbook_url: "docs/reference/console.md#stale-data"
       - alert: ConsoleDown
         expr: absent(kminion_exporter_up)
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Prometheus does not scrape `topology console`, so the alerts on brokers and consumer groups cannot fire" }
+        annotations:
+          summary: "Prometheus does not scrape `topology console`, so the alerts on brokers and consumer groups cannot fire"
+          runbook_url: "docs/reference/monitoring.md#scraping-the-console"
       - alert: BrokerDown
         expr: topology_broker_up == 0
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "Broker {{ $labels.broker_id }} is not responding" }
+        annotations:
+          summary: "Broker {{ $labels.broker_id }} is not responding"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"
       - alert: RegistryDown
         expr: topology_registry_up == 0
         for: 2m
         labels: { severity: critical }
-        annotations: { summary: "The schema registry is not responding: services cannot start, or decode records with schemas that they have not cached" }
+        annotations:
+          summary: "The schema registry is not responding: services cannot start, or decode records with schemas that they have not cached"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"
       - alert: PartitionsLeaderless
         expr: topology_partitions_leaderless > 0
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "{{ $value }} partitions have no leader and are offline" }
+        annotations:
+          summary: "{{ $value }} partitions have no leader and are offline"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"
       - alert: PartitionsUnderReplicated
         expr: topology_partitions_under_replicated > 0
         for: 10m
         labels: { severity: warning }
-        annotations: { summary: "{{ $value }} partitions are under-replicated" }
+        annotations:
+          summary: "{{ $value }} partitions are under-replicated"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"
       - alert: DiskFillsUp
         expr: predict_linear(topology_broker_free_bytes[6h], 24 * 3600) < 0
         for: 30m
         labels: { severity: warning }
-        annotations: { summary: "Log directory {{ $labels.path }} of broker {{ $labels.broker_id }} will be full within a day" }
+        annotations:
+          summary: "Log directory {{ $labels.path }} of broker {{ $labels.broker_id }} will be full within a day"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"
       - alert: ManifestDiffers
         expr: topology_manifest_differences > 0
         for: 1h
         labels: { severity: info }
-        annotations: { summary: "The cluster differs from the manifest; run `topology plan` for details" }
+        annotations:
+          summary: "The cluster differs from the manifest; run `topology plan` for details"
+          runbook_url: "docs/guides/troubleshooting.md#provisioning"
 
   - name: connectors
     rules:
@@ -54,113 +72,158 @@ groups:
         expr: topology_connect_up == 0
         for: 2m
         labels: { severity: critical }
-        annotations: { summary: "Kafka Connect is not responding, so connectors may not be running" }
+        annotations:
+          summary: "Kafka Connect is not responding, so connectors may not be running"
+          runbook_url: "docs/reference/operations.md#connectors"
       - alert: ConnectorFailed
         expr: topology_connector_status{status="failed"} == 1
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "Connector {{ $labels.connector }} or one of its tasks has failed; run `topology connectors status` for the cause" }
+        annotations:
+          summary: "Connector {{ $labels.connector }} or one of its tasks has failed; run `topology connectors status` for the cause"
+          runbook_url: "docs/reference/operations.md#connectors"
       - alert: ConnectorStalled
         expr: topology_connector_status{status="stalled"} == 1
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: "The offsets of connector {{ $labels.connector }} stand still although it should send heartbeats; see the log of the worker" }
+        annotations:
+          summary: "The offsets of connector {{ $labels.connector }} stand still although it should send heartbeats; see the log of the worker"
+          runbook_url: "docs/reference/operations.md#progress-of-a-source"
       - alert: ConnectorNotRunning
         expr: sum without (status) (topology_connector_status{status!~"running|failed|stalled"}) > 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "Connector {{ $labels.connector }} is paused, stopped, pending or missing" }
+        annotations:
+          summary: "Connector {{ $labels.connector }} is paused, stopped, pending or missing"
+          runbook_url: "docs/reference/operations.md#connectors"
 
   - name: services
     rules:
+      # The status of a service that keeps restarting alternates, and would restart the timer.
       - alert: GroupDoesNotKeepUp
-        expr: topology_consumer_group_verdict{verdict=~"falls-behind|stalled|stopped"} == 1
+        expr: max without (verdict) (topology_consumer_group_verdict{verdict=~"falls-behind|stalled|stopped"}) == 1
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Consumer group {{ $labels.group_id }} is lagging: {{ $labels.verdict }}" }
+        annotations:
+          summary: "Consumer group {{ $labels.group_id }} is falling behind, stalled or stopped"
+          runbook_url: "docs/guides/troubleshooting.md#consumer-lag-grows"
       # A consumer that resets its offset ends the next two statuses, so they fire at once and are remembered.
       - alert: GroupLostRecords
         expr: max_over_time(topology_consumer_group_verdict{verdict="data-lost"}[15m]) == 1
         labels: { severity: critical }
-        annotations: { summary: "Records were deleted before consumer group {{ $labels.group_id }} read them" }
+        annotations:
+          summary: "Records were deleted before consumer group {{ $labels.group_id }} read them"
+          runbook_url: "docs/guides/troubleshooting.md#records-are-missing"
       - alert: GroupOffsetOutOfRange
         expr: max_over_time(topology_consumer_group_verdict{verdict="out-of-range"}[15m]) == 1
         labels: { severity: critical }
-        annotations: { summary: "Consumer group {{ $labels.group_id }} has committed an offset beyond the end of a partition, and may skip records" }
+        annotations:
+          summary: "Consumer group {{ $labels.group_id }} has committed an offset beyond the end of a partition, and may skip records"
+          runbook_url: "docs/reference/operations.md#resetting-offsets"
       - alert: GroupDoesNotCommit
         expr: topology_consumer_group_verdict{verdict="uncommitted"} == 1
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Consumer group {{ $labels.group_id }} has never committed an offset for an assigned partition that has records" }
+        annotations:
+          summary: "Consumer group {{ $labels.group_id }} has never committed an offset for an assigned partition that has records"
+          runbook_url: "docs/guides/troubleshooting.md#consumer-lag-grows"
       - alert: GroupBlockedByTransaction
         expr: topology_consumer_group_verdict{verdict="blocked"} == 1
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "An open transaction holds back consumer group {{ $labels.group_id }}" }
+        annotations:
+          summary: "An open transaction holds back consumer group {{ $labels.group_id }}"
+          runbook_url: "docs/guides/troubleshooting.md#a-transaction-hangs"
       - alert: GroupStatusUnknown
         expr: topology_consumer_group_lag_exact == 0 unless ignoring (verdict) topology_consumer_group_verdict
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Consumer group {{ $labels.group_id }} may have stalled or stopped, but the console cannot read its partitions" }
+        annotations:
+          summary: "Consumer group {{ $labels.group_id }} may have stalled or stopped, but the console cannot read its partitions"
+          runbook_url: "docs/reference/console.md#consumer-group-status"
       - alert: ServiceNotReady
         expr: topology_process_ready == 0
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.process }} is not ready" }
+        annotations:
+          summary: "{{ $labels.process }} is not ready"
+          runbook_url: "docs/guides/troubleshooting.md#a-service-is-not-ready"
       - alert: InstanceNotReady
         expr: topology_service_ready == 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Instance {{ $labels.instance }} of {{ $labels.name }} is not ready; its /ready gives the reason" }
+        annotations:
+          summary: "Instance {{ $labels.instance }} of {{ $labels.name }} is not ready; its /ready gives the reason"
+          runbook_url: "docs/guides/troubleshooting.md#a-service-is-not-ready"
       - alert: ServiceRestarts
         expr: increase(topology_process_restarts_total[10m]) > 3
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.process }} is restarting repeatedly" }
+        annotations:
+          summary: "{{ $labels.process }} is restarting repeatedly"
+          runbook_url: "docs/guides/troubleshooting.md#a-service-exits"
       # `increase` does not see what a counter has counted before its first scrape, so the next rules also match a new series.
       - alert: RecordsAhead
         expr: >-
           increase(topology_records_ahead_total[5m]) > 0
           or (topology_records_ahead_total > 0 unless topology_records_ahead_total offset 5m)
         labels: { severity: warning }
-        annotations: { summary: "Records in {{ $labels.topic }} are ahead of the clock of {{ $labels.instance }} by more than `max_clock_skew`, and do not advance its watermarks; check the clocks" }
+        annotations:
+          summary: "Records in {{ $labels.topic }} are ahead of the clock of {{ $labels.instance }} by more than `max_clock_skew`, and do not advance its watermarks; check the clocks"
+          runbook_url: "docs/concepts/event-time.md#wrong-clocks"
       - alert: RecordsGivenUp
         expr: >-
           increase(topology_records_dead_total[5m]) > 0
           or (topology_records_dead_total > 0 unless topology_records_dead_total offset 5m)
         labels: { severity: warning }
-        annotations: { summary: "Records from {{ $labels.topic }} were dead-lettered; run `topology dlq list` for the errors" }
+        annotations:
+          summary: "Records from {{ $labels.topic }} were dead-lettered; run `topology dlq list` for the errors"
+          runbook_url: "docs/reference/operations.md#dead-letter-queue"
       - alert: RecordsLate
         expr: >-
           increase(topology_records_late_total[5m]) > 0
           or (topology_records_late_total > 0 unless topology_records_late_total offset 5m)
         labels: { severity: warning }
-        annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`" }
+        annotations:
+          summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`"
+          runbook_url: "docs/guides/troubleshooting.md#records-are-dropped-as-late"
       - alert: RecordsDropped
         expr: >-
           increase(topology_records_dropped_total{reason!~"late|null_key|null_join_key|tombstone"}[5m]) > 0
           or (topology_records_dropped_total{reason!~"late|null_key|null_join_key|tombstone"} unless topology_records_dropped_total offset 5m)
         labels: { severity: warning }
-        annotations: { summary: "The results of {{ $labels.stage }} in {{ $labels.instance }} may be incomplete: {{ $labels.reason }}; its log has the remedy" }
+        annotations:
+          summary: "The results of {{ $labels.stage }} in {{ $labels.instance }} may be incomplete: {{ $labels.reason }}; its log has the remedy"
+          runbook_url: "docs/reference/monitoring.md#dropped-records"
       - alert: NullsDropped
         expr: >-
           increase(topology_records_dropped_total{reason=~"null_key|null_join_key|tombstone"}[5m]) > 0
           or (topology_records_dropped_total{reason=~"null_key|null_join_key|tombstone"} unless topology_records_dropped_total offset 5m)
         labels: { severity: info }
-        annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped records with a null key or value: {{ $labels.reason }}" }
+        annotations:
+          summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped records with a null key or value: {{ $labels.reason }}"
+          runbook_url: "docs/reference/monitoring.md#dropped-records"
       - alert: RecordsLost
         expr: >-
           increase(topology_records_lost_total[5m]) > 0
           or (topology_records_lost_total > 0 unless topology_records_lost_total offset 5m)
         labels: { severity: critical }
-        annotations: { summary: "Records in {{ $labels.topic }} were deleted before {{ $labels.instance }} consumed them" }
+        annotations:
+          summary: "Records in {{ $labels.topic }} were deleted before {{ $labels.instance }} consumed them"
+          runbook_url: "docs/guides/troubleshooting.md#records-are-missing"
+      # A processor writes its output again.
       - alert: RecordsNotWritten
         expr: >-
-          increase(topology_records_unproduced_total[5m]) > 0
-          or (topology_records_unproduced_total > 0 unless topology_records_unproduced_total offset 5m)
+          (increase(topology_records_unproduced_total[5m]) > 0
+          or (topology_records_unproduced_total > 0 unless topology_records_unproduced_total offset 5m))
+          unless on (job, instance) topology_service_ready{topology="TOPOLOGY", name=~"PROCESSORS"}
         labels: { severity: critical }
-        annotations: { summary: "Records could not be produced to {{ $labels.topic }}" }
+        annotations:
+          summary: "Records could not be produced to {{ $labels.topic }}"
+          runbook_url: "docs/reference/monitoring.md#stalls"
       - alert: OutboxWaits
         expr: topology_outbox_seconds > 60
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Records have been waiting in the outbox of {{ $labels.instance }} for more than a minute" }
+        annotations:
+          summary: "Records have been waiting in the outbox of {{ $labels.instance }} for more than a minute"
+          runbook_url: "docs/guides/troubleshooting.md#brokers-and-the-registry"

@@ -143,6 +143,7 @@ pub fn export_over(deployment: Deployment<'_>, build: &BuildContext, upgrade: Up
         .collect();
     let mut file = File::new(FILE, Document::new(document).note("", header).to_string());
     file.text.extend(inventory.as_ref().map(Inventory::comment));
+    file.text += &crate::upgrade::Flows::of(topology, environment).comment();
     file.text += &outboxes::comment(topology);
     let skipped = workers.map(|workers| workers.skipped("the brokers or the workers are not part of this file"));
     Ok(Exported { files: vec![file], skipped: skipped.unwrap_or_default(), warnings })

@@ -5,7 +5,7 @@ use topology::internal::ir::{Service, Topology};
 
 use crate::{File, name};
 
-/// The alert rules that are the same for every system.
+/// The alert rules that every system has.
 const ALERTS: &str = include_str!("alerts.yaml");
 
 /// The alert rule for each service. A dead service exports no metrics, so the rule must name the service.
@@ -13,7 +13,19 @@ const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
         expr: absent(topology_service_ready{topology="TOPOLOGY", name="SERVICE"} == 1)
         for: 5m
         labels: { severity: critical, topology: "TOPOLOGY", name: "SERVICE" }
-        annotations: { summary: "No instance of SERVICE is ready, or Prometheus does not scrape it" }
+        annotations:
+          summary: "No instance of SERVICE is ready, or Prometheus does not scrape it"
+          runbook_url: "docs/guides/troubleshooting.md#a-service-exits"
+"#;
+
+/// The alert rule for the group of each service. The console also reports the groups of other applications.
+const RECORDS_WAITING: &str = r#"      - alert: RecordsWaiting
+        expr: topology_consumer_group_oldest_seconds{group_id="GROUP"} > 300
+        for: 2m
+        labels: { severity: critical, topology: "TOPOLOGY", name: "SERVICE" }
+        annotations:
+          summary: "The oldest record that SERVICE has not processed is {{ $value | humanizeDuration }} old"
+          runbook_url: "docs/guides/troubleshooting.md#records-are-waiting"
 "#;
 
 /// A time series panel: title, unit, query and legend format.
@@ -104,13 +116,25 @@ const SIZE: (usize, usize) = (12, 8);
 /// Renders `dashboard.json` and `alerts.yaml`.
 pub fn files(topology: &Topology) -> [File; 2] {
     let dashboard = format!("{:#}\n", dashboard(topology.name.value.as_str()));
-    // Replace `TOPOLOGY` last: a prefix could contain `SERVICE`, whereas a service name is lower case.
-    let rule = |service: &Service| {
-        SERVICE_DOWN.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
+    [File::new("dashboard.json", dashboard), File::new("alerts.yaml", alerts(topology))]
+}
+
+fn alerts(topology: &Topology) -> String {
+    // A prefix or a group id could contain a placeholder, whereas a service name is lower case.
+    let rule = |text: &str, service: &Service| {
+        text.replace("SERVICE", service.name.as_str()).replace("TOPOLOGY", &topology.prefixed_name())
     };
     let scraped = topology.services.iter().filter(|service| service.serves_metrics());
-    let down = scraped.flat_map(|host| topology.with_guests(host)).map(rule);
-    [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
+    let down = scraped.clone().flat_map(|host| topology.with_guests(host)).map(|service| rule(SERVICE_DOWN, service));
+    let waiting = topology.deployed_services().flat_map(|host| topology.with_guests(host)).filter_map(|service| {
+        let group = json!(service.group()?.as_str()).to_string();
+        Some(rule(RECORDS_WAITING, service).replacen("\"GROUP\"", &group, 1))
+    });
+    let processors =
+        scraped.filter(|service| service.processor().is_some() && topology.guests(service).next().is_none());
+    let processors: Vec<&str> = processors.map(|service| service.name.as_str()).collect();
+    let common = ALERTS.replace("PROCESSORS", &processors.join("|")).replace("TOPOLOGY", &topology.prefixed_name());
+    [common].into_iter().chain(down).chain(waiting).collect()
 }
 
 fn dashboard(system: &str) -> Value {

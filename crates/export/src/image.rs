@@ -26,6 +26,11 @@ pub(crate) fn named(pattern: Option<&ImagePattern>, topology: &Topology, service
     }
 }
 
+/// Whether an image name has the tag `latest`, or neither a tag nor a digest.
+pub(crate) fn is_latest(image: &str) -> bool {
+    image.rsplit('/').next().and_then(|name| name.rsplit_once(':')).is_none_or(|(_, tag)| tag == "latest")
+}
+
 impl FromStr for ImagePattern {
     type Err = String;
 

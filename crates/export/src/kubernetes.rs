@@ -132,6 +132,7 @@ pub fn export_over(
     let mut files: Vec<File> = rendered.into_iter().map(|(name, content)| content.into_file(name)).collect();
     if let Some(file) = files.iter_mut().min_by_key(|file| file.name != SERVICES) {
         file.text.extend(system.inventory().map(|inventory| inventory.comment()));
+        file.text += &crate::upgrade::Flows::of(topology, environment).comment();
         file.text += &crate::upgrade::outboxes::comment(topology);
     }
     if upgrade.output.is_some() && !files.is_empty() {
@@ -208,7 +209,10 @@ impl System<'_> {
     /// A Deployment with one pod, and the Service for its port `http`.
     fn single_replica(&self, (part, kind): (&str, &str), pod: &Json, port: u16) -> [Document; 2] {
         let (metadata, selector) = (self.metadata(part, kind), self.selector(part));
-        let template = json!({ "metadata": { "labels": self.labels(part, kind) }, "spec": pod });
+        let mut template = json!({ "metadata": { "labels": self.labels(part, kind) }, "spec": pod });
+        if pod["containers"][0]["name"] == "console" {
+            template["metadata"]["annotations"] = pod::scrape_annotations(Some(port));
+        }
         let spec = json!({ "replicas": 1, "selector": { "matchLabels": selector }, "template": template });
         let address =
             json!({ "selector": selector, "ports": [{ "name": "http", "port": port, "targetPort": "http" }] });

@@ -147,7 +147,7 @@ impl System<'_> {
             "# {UNITS}/{name}.target\n\
              # All services of `{name}`. {install}\n\
              [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n\n{}",
-            inventory.comment()
+            inventory.comment() + &crate::upgrade::Flows::of(self.topology, self.environment).comment()
         );
         File { name: format!("{name}.target"), text }
     }

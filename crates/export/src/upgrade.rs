@@ -3,16 +3,19 @@
 //! Applying files only adds and updates resources. Each format compares its output with the previous files, and lists
 //! what must also be stopped, replaced or moved. No step deletes data that cannot be restored from Kafka.
 //!
+//! * `flows`: records the stores of the processors, and finds their migrations.
 //! * `inventory`: records the topics in an export that does not create them.
 //! * `outboxes`: records the services with `outbox: postgres`.
 //! * `topics`: the topic changes that only `topology` commands can make.
 
+mod flows;
 mod inventory;
 pub(crate) mod outboxes;
 mod topics;
 
 use topology::internal::ir::{Service, Topology};
 
+pub(crate) use self::flows::Flows;
 pub(crate) use self::inventory::Inventory;
 pub(crate) use self::topics::TopicChanges;
 use crate::shell::quoted;

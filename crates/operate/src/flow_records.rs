@@ -28,13 +28,12 @@ pub(crate) struct LastFlows {
 
 /// The record that stores a flow in a changelog.
 pub(crate) fn changelog_record(topic: String, flow: &FlowRecord) -> NewRecord {
-    NewRecord {
-        topic,
-        partition: Some(0),
-        key: Some(KEY.to_vec()),
-        value: Some(flow.to_bytes()),
-        ..NewRecord::default()
-    }
+    reserved_record(topic, KEY, flow.to_bytes())
+}
+
+/// A record for partition 0 of a changelog.
+pub(crate) fn reserved_record(topic: String, key: &[u8], value: Vec<u8>) -> NewRecord {
+    NewRecord { topic, partition: Some(0), key: Some(key.to_vec()), value: Some(value), ..NewRecord::default() }
 }
 
 /// Searches these changelogs for their last flow records.

@@ -19,7 +19,6 @@ mod settings;
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
-use codec::internal::dropped::DroppedStages;
 use codec::internal::migration::{Force, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
@@ -67,6 +66,9 @@ pub struct StoreReport {
     pub verbs: Vec<String>,
     /// Whether the stored values of a field are deleted.
     pub loses_values: bool,
+    /// Whether the stage was removed, and its pending results are discarded.
+    #[serde(skip)]
+    pub drops_stage: bool,
 }
 
 /// The migration of one processor, which has been checked but not started.
@@ -92,14 +94,24 @@ impl MigrationReport {
     /// The dry run of these processors, as far as a plan shows it.
     pub fn planned(plan: &Plan, services: &[&Service], paths: &PathMigration<'_>) -> Self {
         let stores = plan.notices.iter().filter_map(|notice| {
-            let Notice::StoreChanged { processor, stage, verbs, needs_savepoint: true, .. } = notice else {
+            let Notice::StoreChanged {
+                processor,
+                stage,
+                verbs,
+                needs_savepoint: true,
+                deleted_values,
+                drops_stage,
+                ..
+            } = notice
+            else {
                 return None;
             };
             services.iter().any(|service| service.name.as_str() == processor).then(|| StoreReport {
                 processor: processor.clone(),
                 stage: stage.clone(),
                 verbs: verbs.clone(),
-                loses_values: verbs.iter().any(|verb| verb.contains(": drop") || verb.contains("starts empty")),
+                loses_values: *drops_stage || !deleted_values.is_empty(),
+                drops_stage: *drops_stage,
             })
         });
         let stores = stores.chain(services.iter().flat_map(|service| abandoned::reports(plan, service))).collect();
@@ -119,7 +131,7 @@ impl<'a> ProcessorMigration<'a> {
     }
 
     /// Like [`prepare`](Self::prepare), but empties the stores that cannot be converted. If no instance runs, it also
-    /// discards the records in flight.
+    /// discards the records in flight, unless the new flow can read them.
     pub fn prepare_forced(
         context: &'a ClusterContext,
         program: ServiceProgram<'a>,
@@ -144,6 +156,7 @@ impl<'a> ProcessorMigration<'a> {
             stage: stage.to_owned(),
             verbs,
             loses_values: false,
+            drops_stage: false,
         };
         // A plan only samples the changelogs, so the service decides what is converted.
         let mut stores = prepared.start(MigrateRequest { force, dry_run: true }, observer)?.finish()?;
@@ -164,11 +177,14 @@ impl<'a> ProcessorMigration<'a> {
                 .push(StoreReport { loses_values: migration.loses_values(), ..report(&migration.stage, verbs) });
         }
         for notice in &plan.notices {
-            let Notice::StoreChanged { processor, stage, verbs, needs_savepoint: true, .. } = notice else { continue };
+            let Notice::StoreChanged { processor, stage, verbs, needs_savepoint: true, drops_stage, .. } = notice
+            else {
+                continue;
+            };
             if processor != name {
                 continue;
             }
-            if verbs.iter().any(|line| DroppedStages::is_line(line)) {
+            if *drops_stage {
                 prepared.stores.push(prepared.dropped_stage(report(stage, verbs.clone()))?);
                 continue;
             }
@@ -232,7 +248,7 @@ impl<'a> ProcessorMigration<'a> {
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
         let name = self.processor();
         let migrator = self.start(MigrateRequest { force: self.force, dry_run: false }, observer)?;
-        let savepoint = savepoint::reach(self.context, name, observer)?;
+        let savepoint = savepoint::reach(self.context, name, savepoint::Drain::IfPossible, observer)?;
         self.require_no_partial_aggregates()?;
         let group = self.context.group(name)?;
         if savepoint.is_group_empty() {
@@ -289,14 +305,17 @@ impl<'a> ProcessorMigration<'a> {
         MigratorProcess::start(self.program, process, observer)
     }
 
-    /// Instances that were already stopped, or are of release 0.2.0, have not drained their repartition topics.
+    /// The service checks the records in flight of its own topics, but only after stages have been dropped.
     fn require_no_partial_aggregates(&self) -> Result<(), Failure> {
         let name = self.processor();
         let group = self.context.group(name)?;
         abandoned::require_drained(self.context, &group)?;
         let is_internal = |topic: &str| !group.reads(topic) && codec::pack::may_hold_packs(topic);
         let partitions: Vec<_> = group.positions.keys().filter(|(topic, _)| is_internal(topic)).cloned().collect();
-        if partitions.is_empty() || self.force == Force::StoresAndRecords {
+        if partitions.is_empty()
+            || self.force == Force::StoresAndRecords
+            || !self.stores.iter().any(|it| it.drops_stage)
+        {
             return Ok(());
         }
         let search =
@@ -306,8 +325,7 @@ impl<'a> ProcessorMigration<'a> {
             Ok(Some(_)) => Err(Failure::findings(format!(
                 "`{name}` is not at a savepoint: it has unread partial aggregates, which the new flow may be unable to read"
             ))
-            .help(format!("start the previous flow, built with this release, and deploy the edit while it is running; or discard them \
-                   with `topology migrate {name} --force`"))),
+            .help("start the previous flow, built with this release, and deploy the edit while it is running")),
             Err(why) => Err(Failure::environment(format!("cannot read the repartition topics of `{name}`: {why}"))
                 .help("check that this principal has Read on them, and run the command again")),
         }

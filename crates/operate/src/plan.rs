@@ -19,7 +19,8 @@
 //!
 //! They read through `sample` and `read`. `origin` identifies the project, `inputs` plans again after a run
 //! has waited for others, and `saved` checks a saved plan against a fresh one. `pipeline` compares Git revisions, and
-//! `partial` limits a plan to some resources. `migration` reads from a plan which processors need one.
+//! `partial` limits a plan to some resources. `migration` reads from a plan which processors need one, and
+//! `wanted_flows` records the flows that may migrate during a rollout.
 
 pub(crate) mod compare;
 mod internal_partitions;
@@ -37,6 +38,7 @@ mod key_versions;
 pub(crate) mod encoding;
 mod sample;
 pub(crate) mod migration;
+mod wanted_flows;
 mod read;
 mod origin;
 pub(crate) mod inputs;
@@ -63,6 +65,7 @@ pub use self::saved::remaining_steps;
 pub use self::state::{
     RefusalMarks, refuse_conflicts, refuse_new_paths, refuse_other_conflicts, refuse_unreadable_state,
 };
+pub use self::wanted_flows::WantedFlows;
 use crate::failure::Failure;
 
 /// The manifest and the environment to plan for.

@@ -8,6 +8,7 @@ pub(crate) mod clients;
 
 use std::sync::atomic::Ordering;
 
+pub(crate) use codec::internal::savepoint::Drain;
 use codec::internal::savepoint::{self, Lease, SavepointError};
 use codec::state_identity::StateIdentity;
 use topology::internal::ir::{Environment, Service, Topology};
@@ -28,10 +29,15 @@ pub(crate) struct Savepoint {
 
 /// Blocks until the processor is at a savepoint, and its instances have left their group. Also succeeds if it does not
 /// run, or if it is idle and does not answer, as with 0.2.0. After a failure, the processor continues.
-pub(crate) fn reach(context: &ClusterContext, name: &str, observer: &dyn Observer) -> Result<Savepoint, Failure> {
+pub(crate) fn reach(
+    context: &ClusterContext,
+    name: &str,
+    need: Drain,
+    observer: &dyn Observer,
+) -> Result<Savepoint, Failure> {
     let group = context.group(name)?;
     take(context, &group, observer, |savepoint, client| {
-        savepoint.is_group_empty = savepoint::empty_group(savepoint.lease.as_ref(), client)?;
+        savepoint.is_group_empty = savepoint::empty_group(savepoint.lease.as_ref(), client, need)?;
         Ok(savepoint.is_group_empty)
     })
 }

@@ -247,6 +247,7 @@ pub mod internal {
         everything, for_one_plan, observe, observe_with_claims, ownership_records, placement, replicas,
     };
     pub use crate::engine::ownership::handover::{adopt, release, release_external};
+    pub use crate::engine::ownership::wanted_flows::store_wanted_digest;
     pub use crate::engine::plan::left_out::{leave_out_blocked, left_out_steps};
     pub use crate::engine::plan::replicas::{cancel, elect, reassign};
     pub use crate::engine::plan::stakes::unreviewed_losses;
@@ -275,6 +276,7 @@ pub mod internal {
     pub use crate::resource::connector::snapshot::state::{stale_tables, store_fingerprints};
     pub use crate::resource::notice::methods::{backfill_available, database_notice, path_changed, store_changed};
     pub use crate::resource::ownership::origin::{desired_environment, destroying};
+    pub use crate::resource::ownership::wanted_flows::wanted_digest;
     pub use crate::resource::ownership::{ClaimLog, Claims};
     pub use crate::resource::selection::Selection;
     pub use crate::resource::selection::selector::Selector;

@@ -5,7 +5,7 @@ use topology_codec::internal::adoption::AdoptRequest;
 use topology_codec::internal::migration::{Force, MigrateRequest};
 use topology_codec::{TimestampMillis, duration};
 
-use super::migrate::Losses;
+use super::migrate::Caller;
 use super::terminal::OutputFormat;
 use crate::record::time;
 
@@ -29,12 +29,15 @@ Both:
 The cluster, credentials and settings come from the service's environment variables.
 Exit codes: 0 success · 1 a state differs · 2 usage error · 3 the operation failed or was refused";
 
+/// An instance passes this to the process in which it migrates.
+pub(super) const ROLLOUT_FLAG: &str = "--for-rollout";
+
 const DEFAULT_LIMIT: usize = 1000;
 const MAX_LIMIT: usize = 1_000_000;
 
 pub(super) enum AdminCommand {
     Help,
-    Migrate(MigrateRequest, Losses),
+    Migrate(MigrateRequest, Caller),
     Replay(ReplayArguments),
     Repartition(RepartitionRequest),
     /// The request's `key` is the aggregate id as the operator typed it, not yet encoded.
@@ -75,9 +78,13 @@ pub(super) fn parse(arguments: &[String]) -> Result<(AdminCommand, OutputFormat)
     };
     let command = match words.positional().ok_or("`admin` needs a command")? {
         "migrate" => {
-            let losses = if words.flag("--yes") || words.flag("-y") { Losses::Accepted } else { Losses::Refused };
+            let caller = if words.flag(ROLLOUT_FLAG) {
+                Caller::Rollout
+            } else {
+                Caller::Operator { accepts_losses: words.flag("--yes") || words.flag("-y") }
+            };
             let force = if words.flag("--force") { Force::StoresAndRecords } else { Force::No };
-            AdminCommand::Migrate(MigrateRequest { force, dry_run: words.flag("--dry-run") }, losses)
+            AdminCommand::Migrate(MigrateRequest { force, dry_run: words.flag("--dry-run") }, caller)
         }
         "replay" => AdminCommand::Replay(ReplayArguments {
             mode: replay(&mut words)?,

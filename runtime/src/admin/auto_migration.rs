@@ -1,8 +1,8 @@
 //! Lets a rollout migrate a processor, with `TOPOLOGY_AUTO_MIGRATE=on`.
 //!
-//! A starting instance runs `admin migrate` if its state needs that. A rollout may stop all old instances first, so the
-//! last one drains its internal topics before it stops. The instance does both itself, because a separate container could
-//! have another image or other settings.
+//! A starting instance runs `admin migrate` if its state needs that, and its flow is the wanted one. A rollout may stop
+//! all old instances first, so the last one drains its internal topics before it stops. The instance does both itself,
+//! because a separate container could have another image or other settings.
 
 use std::env::current_exe;
 use std::future::pending;
@@ -14,8 +14,9 @@ use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
+use super::arguments::ROLLOUT_FLAG;
 use super::driver::Driver;
-use super::migrate::rollout::{is_due, is_replaced};
+use super::migrate::{FlowRecords, Startup, startup};
 use super::savepoint::Savepoint;
 use super::writer::StateWriter;
 use crate::client::config::transactional_config;
@@ -26,8 +27,9 @@ use crate::processor::stateful::rollout::RolloutSteps;
 use crate::record::error::Chain;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
+use crate::streams::checkpoint::Layout;
 
-/// After a failure, how often the instance checks whether an operator has migrated the state.
+/// How often a waiting instance checks whether it may migrate, or an operator has.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The bounds of the pause between attempts, each of which can pause the old instances.
 const MIN_BACKOFF: Duration = Duration::from_secs(15);
@@ -38,15 +40,15 @@ pub(crate) struct AutoMigration;
 
 impl RolloutSteps for AutoMigration {
     /// Waits until the state needs no migration. If that cannot be determined, the usual startup checks decide.
-    async fn before_start(processor: &Processor, service: &Service) {
-        if !is_enabled(service) || processor.layout().is_none_or(|layout| layout.repair.is_aggregate) {
-            return;
-        }
+    async fn before_start(processor: &Processor, service: &Service) -> usize {
+        let Some(layout) = processor.layout().filter(|layout| is_enabled(service) && !layout.repair.is_aggregate)
+        else {
+            return 0;
+        };
         service.set_waiting_quietly(Need::Topics, "checking whether the state needs a migration");
-        if let Err(error) = Box::pin(migrate(processor, service)).await {
-            tracing::warn!("starting without a migration: {}", Chain(&error));
-        }
+        let outcome = Box::pin(migrate(processor, layout, service)).await;
         service.readiness().mark_met(Need::Topics);
+        outcome.inspect_err(|error| tracing::warn!("starting without a migration: {}", Chain(error))).unwrap_or(0)
     }
 
     /// Delays the shutdown after a signal until the internal topics are drained, unless other instances remain.
@@ -74,33 +76,35 @@ fn connect(group: &'static str, service: &Service) -> Result<Driver<MigrateReque
     Driver::connect(service.duplicate()?, group, false)
 }
 
-async fn migrate(processor: &Processor, service: &Service) -> Result<(), ServiceError> {
+/// Returns the number of instances that the last migration has just stopped.
+async fn migrate(processor: &Processor, layout: Layout, service: &Service) -> Result<usize, ServiceError> {
     let driver = connect(processor.application.group, service)?;
     abort_open_transaction(processor, &driver.service)?;
+    let records = FlowRecords::open(processor, layout, &driver)?;
     let mut next_attempt = Instant::now();
-    let mut is_rollback = false;
     let mut backoff = MIN_BACKOFF;
-    while !service.shutdown().is_set() && is_due(processor, &driver).await? {
-        // An old instance that restarts during a rollout must not retire the new ones.
-        is_rollback = is_rollback || is_replaced(processor, &driver)?;
-        if is_rollback {
-            let reason = "waiting, because a migration has replaced this flow; to roll back, run `topology migrate` \
-                          or `admin migrate` with this version";
-            service.set_waiting(Need::Topics, reason);
-        } else if Instant::now() >= next_attempt {
-            service.set_waiting_quietly(Need::Topics, "migrating the state");
-            if run_command(service).await.map_err(ServiceError::Threads)? {
-                break;
+    while !service.shutdown().is_set() {
+        match startup(processor, &records, &driver).await? {
+            Startup::Start { stopped_instances } => return Ok(stopped_instances),
+            Startup::Wait(reason) => {
+                service.set_waiting(Need::Topics, &format!("waiting, because {reason}"));
+                (next_attempt, backoff) = (Instant::now(), MIN_BACKOFF);
             }
-            let reason = "waiting for a migration, because `admin migrate` has failed; see the log, and run \
-                          `topology migrate` or roll back";
-            service.set_waiting(Need::Topics, reason);
-            next_attempt = Instant::now() + backoff;
-            backoff = MAX_BACKOFF.min(backoff * 2);
+            Startup::Migrate if Instant::now() < next_attempt => {}
+            Startup::Migrate => {
+                service.set_waiting_quietly(Need::Topics, "migrating the state");
+                let failure = run_command(service).await.map_err(ServiceError::Threads)?;
+                next_attempt = Instant::now() + backoff;
+                backoff = MAX_BACKOFF.min(backoff * 2);
+                let Some(cause) = failure.filter(|_| !service.shutdown().is_set()) else { continue };
+                let reason = format!("waiting, because the migration has failed, and is retried: {cause}");
+                tracing::error!("{reason}");
+                service.set_waiting_quietly(Need::Topics, &reason);
+            }
         }
         service.pause(CHECK_INTERVAL).await;
     }
-    Ok(())
+    Ok(0)
 }
 
 /// After a crash of this instance, a read of the changelogs would otherwise wait until its transaction has timed out.
@@ -111,13 +115,19 @@ fn abort_open_transaction(processor: &Processor, service: &Service) -> Result<()
     block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map(drop).map_err(ServiceError::client)
 }
 
-/// Runs `admin migrate` in another process, because a migration consumes the flow. Returns whether it has succeeded.
-async fn run_command(service: &Service) -> io::Result<bool> {
+/// Runs `admin migrate` in another process, because a migration consumes the flow. Returns its error if it has failed.
+async fn run_command(service: &Service) -> io::Result<Option<String>> {
     let (output, pipe) = io::pipe()?;
-    let log = move || BufReader::new(output).lines().map_while(Result::ok).for_each(|line| tracing::info!("{line}"));
-    thread::Builder::new().name("migration".to_owned()).spawn(log)?;
+    let log = move || {
+        let mut lines = BufReader::new(output).lines().map_while(Result::ok).peekable();
+        while let Some(line) = lines.next_if(|line| !line.starts_with("error: ")) {
+            tracing::info!("{line}");
+        }
+        lines.map(|line| line.trim().trim_start_matches("error: ").to_owned()).collect::<Vec<_>>().join("; ")
+    };
+    let log = thread::Builder::new().name("migration".to_owned()).spawn(log)?;
     let mut child = Command::new(current_exe()?)
-        .args(["admin", "migrate"])
+        .args(["admin", "migrate", ROLLOUT_FLAG])
         .stdin(Stdio::null())
         .stdout(pipe.try_clone()?)
         .stderr(pipe)
@@ -126,5 +136,7 @@ async fn run_command(service: &Service) -> io::Result<bool> {
         service.pause(POLL_INTERVAL).await;
     }
     child.kill()?;
-    Ok(child.wait()?.success())
+    let status = child.wait()?;
+    let error = Some(block_in_place(|| log.join()).unwrap_or_default()).filter(|error| !error.is_empty());
+    Ok((!status.success()).then(|| error.unwrap_or_else(|| status.to_string())))
 }

@@ -49,8 +49,14 @@ impl<O: Operation> Driver<O> {
     }
 
     pub(super) fn members(&self) -> Result<String, ServiceError> {
-        blocking(|| {
-            Ok(group_members(QuietContext::consumer(&self.config)?.client(), self.group, REQUEST_TIMEOUT)?.join(", "))
-        })
+        Ok(self.member_names()?.join(", "))
+    }
+
+    pub(super) fn member_count(&self) -> Result<usize, ServiceError> {
+        Ok(self.member_names()?.len())
+    }
+
+    fn member_names(&self) -> Result<Vec<String>, ServiceError> {
+        blocking(|| group_members(QuietContext::consumer(&self.config)?.client(), self.group, REQUEST_TIMEOUT))
     }
 }

@@ -1,20 +1,23 @@
-//! Converts the state of an earlier flow for the flow of this build, for `topology migrate`.
+//! Converts the state of an earlier flow for the flow of this build.
 //!
 //! All stores are converted in one transaction, while the group is locked. Every entry of a converted store is written
 //! again, so a restore arrives at the new state from any snapshot. Other stores and the source offsets stay as they are.
 //!
-//! * [`rollout`]: decides whether a command without the CLI has anything to do.
+//! [`steps`] has the sequence, for the CLI, an operator and a rollout. It uses:
+//!
 //! * [`survey`]: finds the changelog partitions that need a migration.
-//! * [`missed_records`]: the stages that return, and the records in flight under `--force`.
-//! * [`conflicts`]: refuses the edits that only the CLI can migrate.
-//! * [`partition`]: collects the entries of one of them, and converts them.
+//! * [`consent`]: whether the caller may migrate them. [`conflicts`]: refuses the edits that only the CLI can migrate.
+//! * [`in_flight`]: whether the new flow can read the records in flight. [`missed_records`]: those that it skips.
+//! * [`partition`]: collects the entries of one partition, and converts them.
 //! * [`read_ahead`]: reads them before the instances stop. [`status`] reports the progress.
 //! * [`transaction`]: locks the group, and commits.
 
-pub(super) mod rollout;
+mod steps;
 mod survey;
-mod missed_records;
+mod consent;
 mod conflicts;
+mod in_flight;
+mod missed_records;
 mod partition;
 mod read_ahead;
 mod status;
@@ -23,45 +26,45 @@ mod transaction;
 use std::fmt::Display;
 use std::io;
 
-use tokio::task::block_in_place;
 use topology_codec::internal::migration::{Force, MigrateRequest, MigratedStore};
 use topology_codec::internal::migration_status::MigrationStatus;
 
 use super::driver::{Driver, blocking, error};
-use super::replay::DerivedRows;
-use super::savepoint::Savepoint;
 use super::terminal::note;
-use super::writer::{StateRecord, StateWriter};
+use super::writer::StateWriter;
 use crate::client::standalone::with_small_fetches;
 use crate::processor::Processor;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::Recovery;
-use missed_records::MissedRecords;
+pub(super) use consent::{Caller, FlowRecords};
 pub(super) use partition::PartitionMigration;
-use read_ahead::ReadAhead;
 pub(super) use status::RowCounter;
-use transaction::{LockedGroup, Size};
+use steps::Requested;
 
-/// Whether a migration may delete the stored values of a field.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Losses {
-    Accepted,
-    Refused,
+/// What a starting instance has to do.
+pub(super) enum Startup {
+    /// The state is that of its flow. The last migration has just stopped this many instances.
+    Start {
+        stopped_instances: usize,
+    },
+    Migrate,
+    /// It may not migrate the state, for this reason.
+    Wait(String),
 }
 
-/// Runs a request of the CLI, which has asked about the losses itself.
+/// Runs a request of the CLI.
 pub(super) async fn run(
     processor: Processor,
     request: MigrateRequest,
     driver: Driver<MigrateRequest>,
 ) -> Result<(), ServiceError> {
-    migrate(processor, request, Losses::Accepted, driver).await
+    migrate(processor, request, Caller::Cli, driver).await
 }
 
 pub(super) async fn migrate(
     processor: Processor,
-    mut request: MigrateRequest,
-    losses: Losses,
+    MigrateRequest { force, dry_run }: MigrateRequest,
+    caller: Caller,
     mut driver: Driver<MigrateRequest>,
 ) -> Result<(), ServiceError> {
     driver.config = with_small_fetches(driver.config);
@@ -70,100 +73,46 @@ pub(super) async fn migrate(
     // This names a changelog that does not exist yet.
     driver.partitions(&layout.changelogs)?;
     blocking(|| Recovery::new(layout.clone(), &driver.config, driver.service.shutdown())?.check_cluster_if_unknown())??;
+    let records = FlowRecords::open(&processor, layout.clone(), &driver)?;
+    let mut requested = Requested { processor, layout, force, caller, records, driver: &driver };
     // Running instances drain their records.
-    if request.force == Force::StoresAndRecords && !driver.members()?.is_empty() {
-        request.force = Force::Stores;
+    if force == Force::StoresAndRecords
+        && (driver.member_count()? > 0 || Box::pin(requested.can_read_in_flight()).await?)
+    {
+        requested.force = Force::Stores;
     }
-    let flow = processor.flow_digest();
-    let mut savepoint = None;
-    if driver.terminal.is_some() && !request.dry_run {
-        savepoint = Box::pin(rollout::claim_if_needed(&processor, request.force, losses, &driver)).await?;
-        if savepoint.is_none() {
-            note("no store needs a migration");
-            return Ok(());
-        }
-    }
-    let mut ahead = None;
-    if !request.dry_run {
-        ahead = ReadAhead::start(survey::outdated(&processor, request.force, &driver).await?, &driver).await?;
-        status::await_cli(&driver).await?;
-        savepoint.iter().try_for_each(Savepoint::empty_group)?;
-    }
-    let group = if request.dry_run { None } else { Some(LockedGroup::join(&processor, layout, &driver)?) };
-    if let Some(savepoint) = savepoint.as_ref().filter(|_| request.force != Force::StoresAndRecords) {
-        savepoint.require_no_abandoned_records(&processor.application.own_topics)?;
-    }
-    let (mut partitions, missed) = survey::survey(&processor, request.force, &driver).await?;
-    if partitions.is_empty() {
-        if driver.terminal.is_some() {
-            note("no store needs a migration");
-        }
-        return Ok(());
-    }
-    if !request.dry_run || driver.terminal.is_some() {
-        conflicts::refuse(&processor, &driver)?;
-    }
-    if let Some(group) = &group {
-        require_consent(&partitions, losses)?;
-        if missed.in_flight.is_empty() {
-            group.check_drained().await?;
-        }
-    }
-    read_ahead::read(&mut partitions, ahead, &driver).await?;
-    partition::windows::share_boundaries(&mut partitions);
-    let mut derived = Box::pin(DerivedRows::compute(processor, &mut partitions, &driver)).await?;
-    let mut stores = match group {
-        Some(group) => commit((group, &missed), (&partitions, derived.as_mut()), losses, &driver).await?,
-        None => block_in_place(|| convert(&partitions, None, &driver))?,
+    let stores = if dry_run {
+        Box::pin(requested.dry_run()).await?
+    } else if let Some(confirmed) = Box::pin(requested.confirm()).await? {
+        let paused = Box::pin(confirmed.pause()).await?;
+        Box::pin(paused.write()).await?.resume()
+    } else {
+        Vec::new()
     };
-    if let Some((last, derived)) = stores.last_mut().zip(derived) {
-        last.sinks = Some(derived.sinks);
-    }
-    if let Some(savepoint) = savepoint {
-        savepoint.retire_other_flows(flow);
+    if stores.is_empty() && caller != Caller::Cli {
+        note("no store needs a migration");
     }
     stores.iter().try_for_each(|store| driver.send(store))
 }
 
-/// Writes the converted and the derived rows in one transaction, which an unreadable value aborts.
-async fn commit(
-    (group, missed): (LockedGroup<'_>, &MissedRecords),
-    (partitions, derived): (&[PartitionMigration], Option<&mut DerivedRows>),
-    losses: Losses,
+/// Decides for a rollout, without disturbing the running instances. Fails if any caller would be refused.
+pub(super) async fn startup(
+    processor: &Processor,
+    records: &FlowRecords,
     driver: &Driver<MigrateRequest>,
-) -> Result<Vec<MigratedStore>, ServiceError> {
-    if let Some(derived) = derived.as_ref().filter(|rows| rows.sinks.needs_consent && losses == Losses::Refused) {
-        return Err(error(
-            format!("the migration changes output topics: {}", derived.sinks.lines.join("; ")),
-            "pass `--yes` to write these rows; nothing was changed",
-        ));
+) -> Result<Startup, ServiceError> {
+    let survey = survey::survey(processor, Force::No, driver).await?;
+    if survey.outdated.is_empty() {
+        return Ok(Startup::Start { stopped_instances: survey.stopped_instances });
     }
-    let mut kept = partitions.iter().filter(|one| !one.migration.is_emptied);
-    kept.try_for_each(PartitionMigration::check_due_results)?;
-    let (records, bytes) = derived.as_ref().map_or((0, 0), |rows| rows.size);
-    let size = partitions.iter().map(PartitionMigration::size).fold(Size { records, bytes }, Size::plus);
-    let mut stores = Vec::new();
-    let mut checkpoints = missed.checkpoints(driver).await?;
-    checkpoints.extend(group.replaced_flows(partitions));
-    group.commit(size.timeout(), missed, |writer| {
-        let mut write = |record: StateRecord<'_>| writer.write(record).map_err(not_migrated);
-        partitions.iter().try_for_each(|partition| partition.begin_rewrite(&mut write))?;
-        derived.map_or(Ok(()), |rows| rows.write(writer, driver.service.shutdown())).map_err(not_migrated)?;
-        stores = convert(partitions, Some(writer), driver)?;
-        partitions.iter().try_for_each(|partition| partition.end_rewrite(&mut write))?;
-        writer.write_checkpoints(&checkpoints).map_err(not_migrated)
-    })?;
-    Ok(stores)
-}
-
-fn require_consent(partitions: &[PartitionMigration], losses: Losses) -> Result<(), ServiceError> {
-    if let Some(lossy) = partitions.iter().find(|one| losses == Losses::Refused && one.migration.loses_values()) {
-        return Err(error(
-            format!("the migration deletes stored values of stage `{}`", lossy.migration.stage),
-            "see the fields with `--dry-run`, and pass `--yes` to migrate anyway; nothing was changed",
-        ));
-    }
-    Ok(())
+    conflicts::refuse(processor, driver)?;
+    Ok(match records.obstacle(&survey, driver)? {
+        None => Startup::Migrate,
+        Some(_) if survey.outdated.iter().all(|one| one.migration.is_optional) => {
+            Startup::Start { stopped_instances: 0 }
+        }
+        Some(reason) => Startup::Wait(reason),
+    })
 }
 
 /// Converts all partitions, and writes the records if there is a `writer`. Blocks.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::block_in_place;
 use topology_codec::admin::Operation;
-use topology_codec::internal::savepoint::{self, Lease, ProcessorGroup as _, SavepointError};
+use topology_codec::internal::savepoint::{self, Drain, Lease, ProcessorGroup as _, SavepointError};
 
 use super::driver::{Driver, blocking, error, interrupted};
 use super::terminal::note;
@@ -46,8 +46,8 @@ impl<'d, O: Operation> Savepoint<'d, O> {
     }
 
     /// Drains the instances, and keeps them out of their group. Idle instances that do not answer stay in it.
-    pub(super) fn empty_group(&self) -> Result<(), ServiceError> {
-        self.direct(|| savepoint::empty_group(self.lease.as_ref(), &self.client))
+    pub(super) fn empty_group(&self, need: Drain) -> Result<(), ServiceError> {
+        self.direct(|| savepoint::empty_group(self.lease.as_ref(), &self.client, need))
     }
 
     /// Fails if the group has unread records in an internal topic other than those that the new flow reads.

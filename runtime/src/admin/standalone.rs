@@ -55,9 +55,9 @@ fn dispatch(processor: Processor, command: AdminCommand, format: OutputFormat) -
             let scope = replay_scope(&processor).map_err(|reason| format!("`{name}` {reason}"))?;
             execute(processor, format, async |processor, driver| checked_replay(processor, driver, scope, flags).await)
         }
-        AdminCommand::Migrate(request, losses) => execute(processor, format, async |processor, driver| {
+        AdminCommand::Migrate(request, caller) => execute(processor, format, async |processor, driver| {
             note_target(&driver)?;
-            migrate::migrate(processor, request, losses, driver).await
+            migrate::migrate(processor, request, caller, driver).await
         }),
         AdminCommand::Repartition(request) => execute(processor, format, async |processor, driver| {
             note_target(&driver)?;

@@ -1,15 +1,19 @@
 //! A consumer that reads assigned partitions and queries offsets without joining a group.
 
 use std::ops::Deref;
+use std::sync::Arc;
 
 use auth::kafka::{Authenticated, ClientConfig};
 use rdkafka::Statistics;
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::consumer::{BaseConsumer, ConsumerContext};
-use rdkafka::error::KafkaError;
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::config;
+use super::prefetch::Prefetch;
+use crate::librdkafka::PartitionQueue;
 use crate::service::closing;
 
 /// A client context that only forwards librdkafka's log.
@@ -51,6 +55,23 @@ impl QuietContext {
     pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
         config.create_with_context(Self).map(|client| StandaloneConsumer(Some(client)))
     }
+}
+
+/// Starts to fetch these partitions, each from its offset and into a queue of its own. A long read passes its `prefetch`.
+pub(crate) fn assign_queues<'t>(
+    client: &Arc<StandaloneConsumer>,
+    starts: impl IntoIterator<Item = (&'t str, i32, Offset)>,
+    prefetch: Option<&Prefetch>,
+) -> KafkaResult<Vec<PartitionQueue>> {
+    let (mut all, mut queues) = (TopicPartitionList::new(), Vec::new());
+    for (topic, partition, offset) in starts {
+        all.add_partition_offset(topic, partition, offset)?;
+        let queue = PartitionQueue::open(client, topic, partition);
+        let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
+        prefetch.into_iter().for_each(|prefetch| prefetch.add(&queue));
+        queues.push(queue);
+    }
+    client.assign(&all).map(|()| queues)
 }
 
 /// Configures a consumer to read existing records as fast as possible.

@@ -6,6 +6,7 @@
 
 mod ambiguous;
 mod assignment;
+mod balance;
 mod callbacks;
 pub(crate) mod checkpointer;
 mod co_partitioning;

@@ -1,5 +1,6 @@
 //! Describes a consumer group. The Rust client's `fetch_group_list` sees only the classic protocol.
 
+use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char};
 use std::ptr;
 use std::time::Duration;
@@ -15,8 +16,10 @@ pub(crate) struct GroupDescription {
     /// Sorted, and formatted as `billing-0 on 127.0.0.1`. A group that does not exist has none.
     pub(crate) members: Vec<String>,
     pub(crate) is_stable: bool,
-    /// The partitions that are assigned to any member.
-    pub(crate) owned: Vec<(String, i32)>,
+    /// Whether the coordinator assigns the partitions (KIP-848). The group may still have classic members.
+    pub(crate) has_consumer_protocol: bool,
+    /// The partitions of each member, by its id. A classic group reports them only while it is stable.
+    pub(crate) assignments: BTreeMap<String, Vec<(String, i32)>>,
 }
 
 /// The [`members`](GroupDescription::members) of a group. Blocks.
@@ -78,18 +81,22 @@ unsafe fn description(event: *mut bindings::rd_kafka_event_t) -> Result<GroupDes
         let text = |text: *const c_char| if text.is_null() { c"" } else { CStr::from_ptr(text) }.to_string_lossy();
         let is_stable = bindings::rd_kafka_ConsumerGroupDescription_state(group)
             == bindings::rd_kafka_consumer_group_state_t::RD_KAFKA_CONSUMER_GROUP_STATE_STABLE;
-        let (mut members, mut owned) = (Vec::new(), Vec::new());
+        let has_consumer_protocol = bindings::rd_kafka_ConsumerGroupDescription_type(group)
+            == bindings::rd_kafka_consumer_group_type_t::RD_KAFKA_CONSUMER_GROUP_TYPE_CONSUMER;
+        let (mut members, mut assignments) = (Vec::new(), BTreeMap::<String, Vec<_>>::new());
         for index in 0..bindings::rd_kafka_ConsumerGroupDescription_member_count(group) {
             let member = bindings::rd_kafka_ConsumerGroupDescription_member(group, index);
             let client_id = text(bindings::rd_kafka_MemberDescription_client_id(member));
             let host = text(bindings::rd_kafka_MemberDescription_host(member));
             members.push(format!("{client_id} on {}", host.trim_start_matches('/')));
+            let id = text(bindings::rd_kafka_MemberDescription_consumer_id(member));
+            let owned = assignments.entry(id.into_owned()).or_default();
             let assignment = bindings::rd_kafka_MemberDescription_assignment(member);
             let Some(list) = bindings::rd_kafka_MemberAssignment_partitions(assignment).as_ref() else { continue };
             let elements = (0..usize::try_from(list.cnt).unwrap_or_default()).map(|index| &*list.elems.add(index));
             owned.extend(elements.map(|element| (text(element.topic).into_owned(), element.partition)));
         }
         members.sort_unstable();
-        Ok(GroupDescription { members, is_stable, owned })
+        Ok(GroupDescription { members, is_stable, has_consumer_protocol, assignments })
     }
 }

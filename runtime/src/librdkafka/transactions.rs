@@ -46,7 +46,7 @@ impl GroupMetadata {
         Self(NonNull::new(metadata).expect("librdkafka aborts when it is out of memory"))
     }
 
-    #[cfg(test)]
+    /// The member id and the generation.
     pub(crate) fn member(&self) -> (String, i32) {
         (self.member_id(), self.generation())
     }

@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Processor;
-use crate::engine::Route;
+use crate::engine::failure::Attempt;
 use crate::engine::flow_check::AddIdentities;
 use crate::engine::stateless::{RecordFn, StatelessTask};
+use crate::engine::{RawRecord, Route};
 use crate::eventsourcing::event_log::EventLog;
 use crate::eventsourcing::gateway::CommandTopic;
 use crate::record::time::milliseconds;
@@ -57,6 +58,8 @@ pub(crate) struct Definition {
     pub(crate) derivable: Vec<DerivableBranch>,
     /// The repartition topics that can hold packs.
     packable: Vec<&'static str>,
+    /// Each internal topic, with a function that decodes a record other than a partial aggregate.
+    pub(crate) internal: Vec<(TopicSchemas, DecodeRecord)>,
     /// The state stores of each sub-topology.
     catalogs: Vec<StoreCatalog>,
     pub(crate) event_time: Declared,
@@ -70,6 +73,8 @@ pub(crate) struct Definition {
     pub(crate) replay_scope: Option<ReplayScope>,
     pub(crate) table_lookups: &'static [TableLookup],
 }
+
+pub(crate) type DecodeRecord = Box<dyn Fn(&RawRecord<'_>, &TopicSchemas) -> Attempt + Send + Sync>;
 
 /// The topic of a table; its changelog, if a join looks it up by key; and a topic that depends on its earlier rows.
 pub(crate) type TableLookup = (&'static str, Option<&'static str>, &'static str);

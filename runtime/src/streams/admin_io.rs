@@ -7,7 +7,7 @@
 pub(crate) use {
     crate::client::producer::Producer as AdminProducer,
     crate::client::standalone::{QuietContext, StandaloneConsumer},
-    crate::librdkafka::{Batch, Fetched, PartitionQueue},
+    crate::librdkafka::{Batch, PartitionQueue},
     crate::streams::state::restore::ids,
     rdkafka::consumer::Consumer,
     std::io::stdout,
@@ -15,7 +15,7 @@ pub(crate) use {
 
 #[cfg(test)]
 pub(crate) use super::tests::simulation::admin::{
-    consumer::{Batch, Consumer, Fetched, PartitionQueue, QuietContext, StandaloneConsumer, ids},
+    consumer::{Batch, Consumer, PartitionQueue, QuietContext, StandaloneConsumer, ids},
     producer::AdminProducer,
     stdout,
 };

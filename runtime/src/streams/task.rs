@@ -19,10 +19,11 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use super::checkpoint::TaskCheckpoint;
 use super::checkpoint::placement::{Placement, moved_state};
 use super::erased::{AnyState, AnyTick, StateType};
-use super::operator::partial_aggregate::{is_total, unmergeable};
+use super::operator::partial_aggregate::{Envelope, is_total, unmergeable};
 use super::query::dispatch::PendingQuery;
 use super::resources::StreamResources;
 use super::state::changelog::Changelogs;
+use super::state::evolution::partials::{Converted, PartialConversion};
 use super::state::restore::{RestoreInProgress, RestorePositions};
 use super::state::standby::{ActivePartition, StandbyReplicas};
 use super::sub_topology::Input;
@@ -70,6 +71,7 @@ pub(crate) struct StreamTaskState {
     placement: Option<Placement>,
     /// The inputs whose producers may still use an earlier partition count: the source topics, if state was moved.
     checked_inputs: Vec<usize>,
+    partial_conversions: Vec<PartialConversion>,
     /// Set for an aggregate on a cluster.
     router: Option<CommandRouter>,
     /// Set until the first commit of a task that reads a repartition topic in a new group.
@@ -168,6 +170,7 @@ impl Task for StreamTask {
             checkpoint: TaskCheckpoint::default(),
             placement: None,
             checked_inputs: Vec::new(),
+            partial_conversions: Vec::new(),
             router: None,
             awaited: None,
             output,
@@ -295,7 +298,7 @@ impl StreamTask {
     #[inline]
     fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Attempt {
         if !self.plan.is_tracked() {
-            return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
+            return self.pass(raw, task_state);
         }
         task_state.tracker.set_item_targets(raw, timestamp);
         task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
@@ -304,8 +307,25 @@ impl StreamTask {
             return Ok(());
         }
         let first = task_state.output.staged();
-        self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output)?;
+        self.pass(raw, task_state)?;
         task_state.tracker.stamp(first, &mut task_state.output).map_err(Failure::of_handler)
+    }
+
+    /// Passes a record through the stages, after converting a partial aggregate of an earlier flow.
+    #[inline]
+    fn pass(&self, raw: &RawRecord<'_>, task_state: &mut StreamTaskState) -> Attempt {
+        let StreamTaskState { stores, output, partial_conversions, .. } = task_state;
+        let is_candidate = !partial_conversions.is_empty() && is_subtotal(self.topic(raw.input), raw.value);
+        let envelope = raw.value.filter(|_| is_candidate).and_then(Envelope::read);
+        match envelope.and_then(|envelope| partial_conversions.iter().find_map(|it| it.apply(&envelope))) {
+            None => self.input(raw).apply(raw, &mut stores.state, output),
+            Some(Converted::Nothing) => Ok(()),
+            Some(Converted::Value(value)) => {
+                let mut converted = *raw;
+                converted.value = Some(&value);
+                self.input(raw).apply(&converted, &mut stores.state, output)
+            }
+        }
     }
 
     /// Advances the watermarks to their targets, without a record.

@@ -81,6 +81,20 @@ fn the_domain_of_an_ingress_is_not_a_namespace() {
 }
 
 #[test]
+fn every_alert_links_to_a_section_of_the_manual() {
+    let folder = manifest(SECURED);
+    exported(folder.path(), &["grafana", ".", "--manual-url", "https://example.com/manual/"]);
+    let rules = fs::read_to_string(folder.path().join("alerts.yaml")).expect("the export has written it");
+    for rule in rules.split("- alert: ").skip(1) {
+        let link = rule.split_once("runbook_url: \"https://example.com/manual/").and_then(|(_, it)| it.split_once('"'));
+        let (page, anchor) = link.and_then(|(link, _)| link.split_once('#')).expect(rule);
+        let text = fs::read_to_string(repository().join("docs").join(page)).expect(page);
+        let mut headings = text.lines().filter_map(|line| line.strip_prefix('#')?.split_once(' '));
+        assert!(headings.any(|(_, title)| title.to_lowercase().replace(' ', "-") == anchor), "{rule}");
+    }
+}
+
+#[test]
 fn alerts_fire_for_a_dead_service_in_promtool() {
     let folder = manifest(SECURED);
     exported(folder.path(), &["grafana", "."]);

@@ -11,6 +11,7 @@ use topology_tests::project;
 use super::deployments::find;
 
 const HEADING: &str = "warning: to upgrade from the previous export";
+const EXTERNAL_CLUSTER: &str = "provider: external, bootstrap_servers: \"kafka:9092\"";
 
 pub(super) const KUBERNETES: [&str; 6] = ["export", "kubernetes", "--namespace", "shop", "-o", "kubernetes"];
 const COMPOSE: [&str; 6] = ["export", "compose", "--env", "local", "-o", "compose"];
@@ -134,7 +135,7 @@ fn assert_in_order(report: &str, parts: &[&str]) {
 #[test]
 fn changes_that_the_files_cannot_express_need_topology_apply() {
     for format in FORMATS {
-        assert_eq!(report_after(format, &[]), "", "{format}");
+        assert_eq!(steps(&report_after(format, &[])), "", "{format}");
         for change in [
             ("partitions: 4", "partitions: 4, retention: 90d"),
             ("count: { from: rows,", "once: { from: rows, dedupe: 10m }\n      count: { from: once,"),
@@ -144,6 +145,31 @@ fn changes_that_the_files_cannot_express_need_topology_apply() {
             assert!(steps.contains("\ntopology apply --env prod\n"), "{format}, {change:?}: {steps}");
         }
     }
+}
+
+#[test]
+fn an_edited_flow_gets_the_steps_of_its_migration_and_needs_a_new_image() {
+    let fixture = repository().join("tests/fixtures/rollback");
+    let export = |format: &str, image: &[&str], edits: &[(&str, &str)]| {
+        let (folder, args) = (tempfile::tempdir().expect("a temporary directory"), ["export", format, "-o", "deploy"]);
+        project::copy(&fixture, folder.path());
+        edit(folder.path(), &[("runtime: { path: ../.. }", ""), ("provider: embedded", EXTERNAL_CLUSTER)]);
+        export_stderr(folder.path(), &[&args, image].concat());
+        edit(folder.path(), edits);
+        export_stderr(folder.path(), &[&args, image].concat())
+    };
+    let dropped = [("total: sum(event), rows: count()", "total: sum(event)")];
+    for format in FORMATS {
+        let report = export(format, &[], &dropped);
+        assert_in_order(&report, &["topology apply --env local --delete-values summed.totals.rows\n"]);
+        assert!(format != "systemd" || report.contains("systemctl restart till-summed.service"), "{report}");
+        let derived = export(format, &[], &[("key.len().to_string()", "key.to_uppercase()")]);
+        assert_in_order(&derived, &["topology apply", "topology migrate grouped --env local"]);
+    }
+    let (tagged, stale) = (["--image", "{service}:1.4.0"], "will not roll out");
+    assert_in_order(&export("kubernetes", &[], &[]), &["`summed`", stale, "--image"]);
+    assert_in_order(&export("kubernetes", &tagged, &dropped), &["a new build of `summed` will not roll out"]);
+    assert_eq!(export("kubernetes", &tagged, &[]), "");
 }
 
 #[test]
@@ -185,7 +211,7 @@ fn an_export_without_an_inventory_needs_topology_apply_once() {
         fs::write(&path, text.split_once("# The next export reads").expect("the export has an inventory").0)
             .expect("the file is writable");
         assert_in_order(&export_stderr(folder.path(), &args), &["lists no topics", "topology apply --env prod"]);
-        assert_eq!(export_stderr(folder.path(), &args), "", "{format}");
+        assert_eq!(steps(&export_stderr(folder.path(), &args)), "", "{format}");
     }
 }
 
@@ -203,7 +229,7 @@ fn a_removed_postgres_outbox_is_drained() {
         let folder = project::manifest(&EXTERNAL.replace("outbox: sqlite", "outbox: postgres"));
         let report = || export_stderr(folder.path(), &["export", format, "-o", "deploy"]);
         report();
-        assert_eq!(report(), "", "{format}");
+        assert_eq!(steps(&report()), "", "{format}");
         edit(folder.path(), &[(", outbox: postgres", "")]);
         assert_in_order(&report(), &["PostgreSQL outbox of `web`", "topology_outbox_seconds is 0"]);
     }

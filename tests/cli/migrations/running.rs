@@ -169,7 +169,7 @@ fn a_processor_that_stopped_with_records_in_flight_is_migrated_after_its_old_flo
 
     declare(&stall.folder, &new);
     let mut stall = Stall::start_until(stall.folder, stall.rounds, "`summary` is not started");
-    assert_contains(&stall.up.text(), &["unread partial aggregates", "start the previous flow"]);
+    assert_contains(&stall.up.text(), &["has records in flight", "start the previous flow"]);
     declare(&stall.folder, &old);
     stall.run(&["up"]).expect_code(0);
     declare(&stall.folder, &new);

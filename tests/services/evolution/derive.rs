@@ -163,10 +163,11 @@ fn timestamps(cluster: &dyn Servers) -> BTreeMap<String, Option<i64>> {
     times
 }
 
-/// The number of records in a topic, without the identities of a store.
+/// The number of records in a topic, without the identities of a store, and that of the wanted flow.
 fn length(cluster: &dyn Servers, topic: &str) -> usize {
     let records = admin::committed_messages(cluster, topic);
-    records.iter().filter(|record| !record.key().is_some_and(|key| key.ends_with(b"-identity"))).count()
+    let is_identity = |key: &[u8]| key.ends_with(b"-identity") || key.ends_with(b"-wanted1");
+    records.iter().filter(|record| !record.key().is_some_and(is_identity)).count()
 }
 
 pub(crate) fn derived_results_equal_a_batch_computation_on_the_embedded_cluster() {

@@ -9,7 +9,7 @@
 //! * [`release`]: the processor of the earlier release.
 
 mod feed;
-mod release;
+pub(crate) mod release;
 
 use std::path::Path;
 use std::time::Duration;
@@ -29,7 +29,7 @@ use crate::admin;
 use crate::process::Service;
 
 pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka() {
-    let (old, new) = (&release::build(), &Project::shared().program);
+    let (old, new) = (&release::build("0.2.0-beta", "tally"), &Project::shared().program);
     let mut kafka = Kafka::start();
     create_replicated_topics(&kafka);
     let feed = Feed::start(&kafka);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::dropped::DroppedStages;
 use launch::proc::identity::RunId;
 use operate::event::{Event, Observer};
 use operate::internal::backfill::{Backfill, missing_history, stages_from_now};
@@ -104,8 +103,7 @@ impl Job<'_> {
             flow.filter(|stage| stage.operation.holds_back().is_some() && lossy.contains(stage.name.as_str()));
         obstacles.extend(holders.map(|stage| format!("stage `{}` may hold back results that have them", stage.name)));
         // No backfill emits the pending results of a dropped stage, and the stage may only lack a `was`.
-        let dropped =
-            migration.stores.iter().filter(|store| store.verbs.iter().any(|line| DroppedStages::is_line(line)));
+        let dropped = migration.stores.iter().filter(|store| store.drops_stage);
         obstacles.extend(dropped.flat_map(|store| store.verbs.clone()));
         if obstacles.is_empty() {
             return Ok(());

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Migration;
+use crate::internal::description;
 use crate::internal::reported::{DERIVABLE, DERIVED_FROM, READS_VALUES, steps};
 use crate::state_identity::StateIdentity;
 
@@ -81,7 +82,7 @@ impl Derivation {
 
 /// Whether a store has a sink that lacks its existing rows, and a migration can write them.
 pub(super) fn has_new_sink(own: &StateIdentity, recorded: &StateIdentity) -> bool {
-    let mut sinks = own.dependencies.iter().filter(|(name, _)| name.starts_with("sink ") && covers(own, name));
+    let mut sinks = own.dependencies.iter().filter(|(name, _)| description::is_sink_rows(name) && covers(own, name));
     !recorded.is_empty && sinks.any(|(_, sink)| is_new(&sink.stage, own, recorded))
 }
 
@@ -94,5 +95,5 @@ pub(super) fn changed_settings(own: &StateIdentity, recorded: &StateIdentity) ->
     let earlier = || recorded.dependencies.values().flat_map(|dependency| &dependency.properties);
     let current = own.dependencies.values().flat_map(|dependency| &dependency.properties);
     let changed = current.filter(|(what, value)| earlier().any(|(other, old)| other == *what && old != *value));
-    changed.filter_map(|(what, _)| Some(what.split_once("the setting `")?.1.trim_end_matches('`').to_owned())).collect()
+    changed.filter_map(|(what, _)| description::setting(what)).map(str::to_owned).collect()
 }

@@ -4,9 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::derivation::{self, Derivation};
 use super::{FieldChange, Migration, Verb, field_changes, field_sources, verdict};
-use crate::state_identity::{Dependency, DependencyKind, StateIdentity, WINDOW};
-
-const OPERATION: &str = "its operation";
+use crate::internal::description::{StoreKind, Windows, changes_entries, emits_final, is_sink};
+use crate::state_identity::{Dependency, DependencyKind, StateIdentity};
 
 /// What a migration may discard instead of refusing an edit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +16,7 @@ pub enum Force {
     No,
     /// The stores that cannot be converted.
     Stores,
-    /// Those stores, and the unread records of internal topics.
+    /// Those stores, and the unread records of internal topics if the new flow cannot read them.
     StoresAndRecords,
 }
 
@@ -32,7 +31,7 @@ impl Migration {
         let names = own.fields.iter().map(|field| field.name.clone()).chain(own.fields.is_empty().then(String::new));
         fields.splice(..0, names.map(|name| FieldChange { name, verb: Verb::Restart, was: None }));
         let mut migration = Self { fields, is_emptied: true, ..Self::converting(own, recorded) };
-        if property(own, OPERATION).contains("table") {
+        if StoreKind::of(own).is_table() {
             let line = "the table does not read its topic again, so every join with it misses a row until that is \
                         written again; `topology replay` keeps the rows";
             migration.discarded.push(line.to_owned());
@@ -46,7 +45,6 @@ impl Migration {
     /// The migration of a store whose [`verdict`] is a refusal. The store is kept if only its sinks are affected,
     /// because emptying it would not correct them.
     pub fn forced(own: &StateIdentity, recorded: &StateIdentity) -> Self {
-        let is_sink = |name: &str| name.starts_with("sink ") || name.starts_with("keys in ");
         let stale: Vec<_> = underived(own, DependencyKind::Deletions)
             .filter(|(name, one)| is_sink(name) && one.difference(recorded.dependencies.get(*name)).is_some())
             .collect();
@@ -66,12 +64,12 @@ impl Migration {
 /// Whether a store over a stream has no value that the new flow could keep. Open windows must keep their bounds, and
 /// other operations hold results back.
 pub(super) fn starts_empty(own: &StateIdentity, recorded: &StateIdentity) -> bool {
-    let differs = |what: &str| property(own, what) != property(recorded, what);
     let was_aggregated = !recorded.fields.is_empty();
-    let keeps_nothing = [OPERATION, "its key type", WINDOW].into_iter().any(differs)
-        || (was_aggregated && field_sources(own, recorded).iter().all(Option::is_none));
-    let moves_windows = !property(recorded, WINDOW).is_empty() && (differs(WINDOW) || differs("its `emit`"));
-    (was_aggregated || property(recorded, OPERATION) == "dedupe")
+    let keeps_nothing =
+        changes_entries(own, recorded) || (was_aggregated && field_sources(own, recorded).iter().all(Option::is_none));
+    let moves_windows = Windows::of(recorded)
+        .is_some_and(|old| Windows::of(own) != Some(old) || emits_final(own) != emits_final(recorded));
+    (was_aggregated || StoreKind::of(recorded) == StoreKind::Dedupe)
         && keeps_nothing
         && !moves_windows
         && is_independent(own)
@@ -80,8 +78,8 @@ pub(super) fn starts_empty(own: &StateIdentity, recorded: &StateIdentity) -> boo
 /// Whether the results of later records are right although the store lacks earlier ones. A table would lack rows, and
 /// an aggregation that retracts must agree with the stores upstream.
 pub(super) fn is_independent(own: &StateIdentity) -> bool {
-    let operation = property(own, OPERATION);
-    !operation.contains("table") && !operation.starts_with("foreign-key") && shared_retractions(own).next().is_none()
+    let kind = StoreKind::of(own);
+    !kind.is_table() && kind != StoreKind::ForeignKeyJoin && shared_retractions(own).next().is_none()
 }
 
 /// The names of the retractions that a store takes part in, and that cannot be derived. The stores that share one must
@@ -92,8 +90,4 @@ pub fn shared_retractions(own: &StateIdentity) -> impl Iterator<Item = &String> 
 
 fn underived(own: &StateIdentity, kind: DependencyKind) -> impl Iterator<Item = (&String, &Dependency)> {
     own.dependencies.iter().filter(move |(name, one)| one.kind == kind && !derivation::covers(own, name))
-}
-
-fn property<'i>(identity: &'i StateIdentity, what: &str) -> &'i str {
-    identity.properties.get(what).map_or("", String::as_str)
 }

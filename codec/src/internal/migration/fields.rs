@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::derivation::changed_settings;
 use super::{COMPARED_FIELD, COMPARISONS};
-use crate::state_identity::{AccumulatorField, StateIdentity};
+use crate::internal::description::is_code;
+use crate::state_identity::{AccumulatorField, StateIdentity, changed};
 
 /// What an edit does to one field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,7 +72,7 @@ pub fn field_sources(own: &StateIdentity, recorded: &StateIdentity) -> Vec<Optio
 }
 
 /// Whether a field stores hashes or ranks.
-pub(super) fn compares(own: &StateIdentity, field: &str) -> bool {
+pub fn compares(own: &StateIdentity, field: &str) -> bool {
     own.properties.contains_key(&format!("{COMPARED_FIELD}{field}"))
 }
 
@@ -87,7 +88,7 @@ fn is_comparable(
         return new.arguments == old.arguments;
     }
     // Neither a schema, whose edit may be an accident, nor a setting, which a deployment can override, restarts it.
-    now.difference(Some(before)).is_none_or(|reason| !reason.contains("`functions`"))
+    !changed(&now.properties, &before.properties).is_some_and(is_code)
         || own.fields.iter().filter(|field| compares(own, &field.name)).count() > 1
         || !changed_settings(own, recorded).is_empty()
 }

@@ -7,7 +7,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::TimestampMillis;
-use crate::state_identity::{EARLIER_WINDOWS, StateIdentity, WINDOW};
+use crate::internal::description::{WINDOW, WindowKind, Windows, emits_final};
+use crate::state_identity::{EARLIER_WINDOWS, StateIdentity};
 
 /// Tumbling or hopping windows without a time zone. All values are in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,10 +40,12 @@ pub struct WindowChange {
 impl WindowDefinition {
     /// The windows of a store; `None` if it has none, or those of another kind.
     pub fn of(identity: &StateIdentity) -> Option<Self> {
-        let words: Vec<&str> = identity.properties.get(WINDOW)?.split_whitespace().collect();
-        let [size, "every", every, "+", offset] = words[..] else { return None };
-        let every = every.parse().ok().filter(|every| *every > 0)?;
-        Some(Self { size: size.parse().ok()?, every, offset: offset.parse().ok()? })
+        let Windows { kind: WindowKind::Regular { size, every: every @ 1.. }, offset, zone: "" } =
+            Windows::of(identity)?
+        else {
+            return None;
+        };
+        Some(Self { size, every, offset })
     }
 
     /// The start of the last window that starts at or before `time`.
@@ -66,7 +69,7 @@ impl WindowChange {
         let new = WindowDefinition::of(own)?;
         // A retraction must reach the window that has the row, which depends on the windows upstream too.
         let retracts = super::retracts(own) || super::retracts(recorded);
-        let is_final = recorded.properties.get("its `emit`").is_some_and(|is_final| is_final == "true");
+        let is_final = emits_final(recorded);
         let since = earlier_windows(recorded).last().map(|(_, until)| *until);
         let change = Self { old, new, may_end_early: is_final && old.size <= old.every, since, latest: None };
         (old != new && !retracts).then_some(change)

@@ -23,10 +23,21 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 const DRAIN_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long instances that have not answered may take to become idle, or to leave.
 const UNANSWERED_TIMEOUT: Duration = Duration::from_secs(5);
-/// Such instances are idle if their internal topics stay empty for this many polls.
+/// How long an instance that was killed may remain a member.
+const SESSION_TIMEOUT: Duration = Duration::from_mins(1);
+/// Instances that have not answered are idle if their internal topics stay empty for this many polls.
 const IDLE_POLLS: u32 = 7;
 
 type Statuses = BTreeMap<Partition, Status>;
+
+/// Whether an operation needs empty internal topics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Drain {
+    /// It fails without them.
+    Required,
+    /// It checks by itself whether the next flow can read what instances that fail leave behind.
+    IfPossible,
+}
 
 /// The unprocessed records of the internal topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,21 +108,32 @@ pub fn drain(lease: &Lease, group: &dyn ProcessorGroup) -> Result<bool, Savepoin
 /// Drains the instances, and keeps them out of their group. Returns whether the group is empty. Blocks.
 ///
 /// Instances that do not answer must be stopped by other means, so this fails if they would leave records in flight.
-pub fn empty_group(lease: Option<&Lease>, group: &dyn ProcessorGroup) -> Result<bool, SavepointError> {
+pub fn empty_group(lease: Option<&Lease>, group: &dyn ProcessorGroup, need: Drain) -> Result<bool, SavepointError> {
     let mut watch = GroupWatch::new(group);
-    let is_drained = group.has_members()? && lease.map_or(Ok(false), |lease| drain(lease, group))?;
-    if !is_drained && group.has_members()? {
-        watch.require_idle()?;
+    let is_required = need == Drain::Required || lease.is_none();
+    let is_drained = group.has_members()?
+        && match lease.map_or(Ok(false), |lease| drain(lease, group)) {
+            Err(SavepointError::Undrained(_)) if !is_required => false,
+            drained => drained?,
+        };
+    let is_busy = !is_drained && group.has_members()? && !watch.becomes_idle()?;
+    if is_busy && is_required {
+        return Err(SavepointError::Unanswered);
     }
     let Some(lease) = lease else { return Ok(!group.has_members()?) };
     if !is_drained {
         lease.include_inputs(group);
     }
     lease.publish(Instruction::Leave)?;
-    let deadline = Instant::now() + if is_drained { ANSWER_TIMEOUT } else { UNANSWERED_TIMEOUT };
+    let timeout = match (is_drained, is_busy) {
+        (true, _) => ANSWER_TIMEOUT,
+        (false, true) => SESSION_TIMEOUT,
+        (false, false) => UNANSWERED_TIMEOUT,
+    };
+    let start = Instant::now();
     while group.has_members()? {
-        if Instant::now() > deadline {
-            return Ok(false);
+        if start.elapsed() > timeout {
+            return if is_busy { Err(SavepointError::Unanswered) } else { Ok(false) };
         }
         watch.sleep()?;
     }
@@ -175,7 +197,7 @@ impl<'a> GroupWatch<'a> {
         Ok(backlog)
     }
 
-    fn require_idle(&mut self) -> Result<(), SavepointError> {
+    fn becomes_idle(&mut self) -> Result<bool, SavepointError> {
         let internal = &self.group.topics().internal;
         let start = Instant::now();
         let mut polls = 0;
@@ -183,11 +205,11 @@ impl<'a> GroupWatch<'a> {
             let is_overdue = start.elapsed() > UNANSWERED_TIMEOUT;
             polls = if self.backlog(internal)? == Backlog::StillEmpty { polls + 1 } else { 0 };
             if polls == 0 && is_overdue {
-                return Err(SavepointError::Unanswered);
+                return Ok(false);
             }
             self.sleep()?;
         }
-        Ok(())
+        Ok(true)
     }
 
     fn is_running(&mut self) -> Result<bool, SavepointError> {

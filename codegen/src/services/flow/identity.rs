@@ -21,7 +21,14 @@ impl Flow<'_> {
     ) -> Option<TokenStream> {
         let stores = part.stages.iter().filter_map(|id| {
             let changelog = topics.iter().find(|topic| topic.role == FlowRole::Changelog(*id))?;
-            Some(self.store_identity(changelog.name.as_str(), all.get(id)?))
+            let identity = self.store_identity(changelog.name.as_str(), all.get(id)?);
+            let inputs: Vec<FlowRole> = self.partial_inputs(id.0).map(FlowRole::Repartition).collect();
+            if inputs.is_empty() {
+                return Some(identity);
+            }
+            let names = topics.iter().filter(|topic| inputs.contains(&topic.role)).map(|topic| topic.name.as_str());
+            let partials = self.state.partial(id.0);
+            Some(quote!(#identity.with_partials::<#partials>(&[#(#names),*])))
         });
         let stores: Vec<TokenStream> = stores.collect();
         (!stores.is_empty())

@@ -240,10 +240,15 @@ impl Flow<'_> {
         }))
     }
 
+    /// The inputs of a stage whose partial aggregates it can merge.
+    pub(super) fn partial_inputs(&self, index: usize) -> impl Iterator<Item = StageId> {
+        let inputs = self.processor.flow[index].inputs.iter().map(|input| input.value);
+        inputs.filter(move |input| self.partial_readers(input.0).iter().any(|(reader, _)| *reader == index))
+    }
+
     /// The type of the accumulators in a partial aggregate, if an aggregation can merge one.
     pub(super) fn partial_definition(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
-        let inputs = self.processor.flow[index].inputs.iter();
-        inputs.flat_map(|input| self.partial_readers(input.value.0)).find(|(reader, _)| *reader == index)?;
+        self.partial_inputs(index).next()?;
         let (name, mut results) = (self.state.partial(index), self.results(index, aggregate));
         results.retain(|result| function(result).is_some());
         let names: Vec<_> = results.iter().map(AggregateResult::name).collect();

@@ -150,6 +150,8 @@ fn before(
         is_same && old_topics.iter().any(|(name, options)| new_topics.get(name).is_some_and(|new| new != options));
     if is_changed || inventory.is_some_and(|new| topics.differ_from(new)) || new.brokers() == 0 && !steps.is_empty() {
         topics.apply(&mut steps);
+    } else if !topics.need_migration() {
+        topics.migrate(true, &mut steps);
     }
     steps.append(topics.steps(&|services| old.stop(services)));
     steps

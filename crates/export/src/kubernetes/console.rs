@@ -38,8 +38,14 @@ impl System<'_> {
         let namespace = self.placement.namespace.map(|own| format!(" -n {}", own.as_str())).unwrap_or_default();
         let header = format!(
             "The read-only console. Build its image with the output of `topology export dockerfile --console`. Open it with:\n  \
-             kubectl{namespace} port-forward service/{} {PORT}",
-            self.name(&client.name),
+             kubectl{namespace} port-forward service/{name} {PORT}\n\
+             The alerts need its metrics. Export with `--allow-from` and the namespace of Prometheus, mount the token there, \
+             and add this job:\n  \
+             - job_name: {name}\n    \
+             authorization: {{ credentials_file: /etc/prometheus/{name}/token }}\n    \
+             static_configs: [{{ targets: [\"{name}.{}.svc:{PORT}\"] }}]",
+            self.placement.namespace.map_or("NAMESPACE", |own| own.as_str()),
+            name = self.name(&client.name),
         );
         Ok(Content::new(&header, documents))
     }

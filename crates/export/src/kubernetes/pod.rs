@@ -81,6 +81,12 @@ pub(super) fn security_context(user: u32) -> Json {
     })
 }
 
+/// The annotations by which Prometheus finds the metrics of a pod.
+pub(super) fn scrape_annotations(port: Option<u16>) -> Json {
+    let port = port.map(|port| port.to_string());
+    json!({ "prometheus.io/scrape": "true", "prometheus.io/port": port, "prometheus.io/path": "/metrics" })
+}
+
 /// Adds a mount and its volume. `volume` is `None` if a volume claim template provides it.
 pub(super) fn mount(pod: &mut Json, mount: Json, volume: Option<Json>) {
     append(&mut pod["containers"][0]["volumeMounts"], mount);

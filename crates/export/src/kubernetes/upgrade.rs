@@ -23,7 +23,7 @@ use crate::connect::DELETION;
 use crate::deployment::Deployment;
 use crate::resources::Resources;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
-use crate::{Error, Upgrade, login, name};
+use crate::{Error, Upgrade, image, login, name};
 
 /// The resources of the previous export.
 #[derive(Default)]
@@ -120,6 +120,7 @@ impl System<'_> {
         let inventory = (!comparison.old.is_empty()).then_some(&previous.inventory);
         let topics = TopicChanges::new(self.topology, self.environment, addresses, inventory);
         let mut warnings = topics.warnings(self.resources, &|services| stop(&comparison.new, services));
+        warnings.extend(comparison.image_warning(&topics));
         if comparison.old.is_empty() {
             let delete = |old: &str| {
                 format!("{} delete deployment,statefulset {} --ignore-not-found", self.kubectl(), self.name(old))
@@ -165,6 +166,26 @@ impl<'a> Comparison<'a> {
         Self { system, old, new, removed, pairs }
     }
 
+    /// Kubernetes replaces pods only if their template changes, and a node does not fetch a tag again.
+    fn image_warning(&self, topics: &TopicChanges<'_>) -> Option<String> {
+        let System { topology, image: pattern, .. } = *self.system;
+        let was_deployed = |name: &str| {
+            self.old.iter().any(|old| old.json["spec"]["template"]["spec"]["containers"][0]["image"] == name)
+        };
+        let stale = topology.deployed_services().filter(|service| {
+            let name = image::image(pattern, topology, service);
+            let is_edited = topics.edited().iter().any(|edited| edited.name == service.name);
+            (service.image.is_none() && image::is_latest(&name)) || (is_edited && was_deployed(&name))
+        });
+        let names = listed(stale.map(|service| service.name.as_str()));
+        (!names.is_empty()).then(|| {
+            format!(
+                "a new build of {names} will not roll out, because its image keeps its tag\n    \
+                 help: give each build its own tag, as in `--image registry.example.com/{{service}}:1.4.0`"
+            )
+        })
+    }
+
     /// The preparatory steps, which do not affect running workloads.
     fn preparation(&self, topics: &TopicChanges<'_>, has_steps: bool) -> Steps {
         let mut steps = Steps::default();
@@ -186,6 +207,8 @@ impl<'a> Comparison<'a> {
         }
         if self.system.inventory().is_some_and(|new| has_steps || topics.differ_from(&new)) {
             topics.apply(&mut steps);
+        } else if !topics.need_migration() {
+            topics.migrate(true, &mut steps);
         }
         steps
     }

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use topology::internal::ir::{Language, Medium, MemorySize, Millicores, Service};
 use topology::yaml::Document;
 
-use super::pod::{append, mount, mount_tmp};
+use super::pod::{append, mount, mount_tmp, scrape_annotations};
 use super::{Content, System};
 use crate::Error;
 use crate::image::image;
@@ -161,11 +161,7 @@ impl System<'_> {
         }
         let mut metadata = json!({ "labels": self.labels(&client.name, service.noun()) });
         if service.serves_metrics() {
-            metadata["annotations"] = json!({
-                "prometheus.io/scrape": "true",
-                "prometheus.io/port": service::http_port(service).map(|port| port.to_string()),
-                "prometheus.io/path": "/metrics",
-            });
+            metadata["annotations"] = scrape_annotations(service::http_port(service));
         }
         if !service.is_rust() {
             // The JVM and many libraries need a temporary directory.
@@ -182,6 +178,10 @@ impl System<'_> {
         }
         if let Some(path) = service::ready_path(service) {
             container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
+            if service::has_state_dir(service) {
+                // After a migration, the first pods wait until the rollout has replaced the others.
+                container["readinessProbe"]["periodSeconds"] = 2.into();
+            }
         }
         if service.serves_metrics() {
             container["livenessProbe"] =

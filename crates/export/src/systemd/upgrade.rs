@@ -50,7 +50,7 @@ impl System<'_> {
             }
             self.remove(&old, &new, upgrade, &mut steps);
             steps.append(topics.steps(&stop));
-            self.install(&old, &new, upgrade, &mut steps);
+            self.install((&old, &new), &remaining(&old, &new, topics.edited()), upgrade, &mut steps);
             let stopped = remaining(&old, &new, &topics.stopped());
             steps.run("Start the units that were stopped.", systemctl("start", stopped.into_iter()));
             warnings.push(steps.upgrade_warning());
@@ -118,13 +118,15 @@ impl System<'_> {
         steps.run("Move the SQLite databases to the state directories of the new names.", moves);
     }
 
-    fn install(&self, old: &Units<'_>, new: &Units<'_>, upgrade: Upgrade<'_>, steps: &mut Steps) {
+    /// `edited` are the units of edited flows, which have a new program.
+    fn install(&self, (old, new): (&Units<'_>, &Units<'_>), edited: &[&str], upgrade: Upgrade<'_>, steps: &mut Steps) {
         let differing: Vec<&str> =
             new.iter().filter(|(name, text)| old.get(*name) != Some(*text)).map(|(name, _)| *name).collect();
         let mut paths: Vec<String> = differing.iter().filter_map(|name| upgrade.path(name)).collect();
         // Always install the target: it has the inventory, and `--previous` may later name the installed units.
         paths.extend(upgrade.path(&format!("{}.target", self.topology.name.value)));
-        let (changed, added): (Vec<&str>, Vec<&str>) = differing.iter().partition(|name| old.contains_key(*name));
+        let (changed, added): (BTreeSet<&str>, BTreeSet<&str>) =
+            differing.iter().chain(edited).partition(|name| old.contains_key(*name));
         let commands = [
             (!paths.is_empty()).then(|| format!("sudo install --mode 644 {} {UNITS}", paths.join(" "))),
             Some("sudo systemctl daemon-reload".to_owned()),

@@ -9,6 +9,7 @@ use schema::internal::CollectMap as _;
 use topology::internal::access;
 use topology::internal::ir::{Cluster, Environment, Registry, Topology};
 
+use super::Flows;
 use crate::resources::{Resources, SubjectSpec, TopicSpec};
 use crate::{File, name};
 
@@ -22,13 +23,15 @@ pub(crate) struct Inventory {
     pub(crate) partitions: BTreeMap<String, u32>,
     /// A hash of the addresses, topics, subjects and `access`; `None` if the export has none.
     pub(crate) digest: Option<u32>,
+    /// Only [`read`](Self::read) sets them, because every export records its flows.
+    pub(crate) flows: Flows,
 }
 
 impl Inventory {
     pub(crate) fn of(topology: &Topology, environment: &Environment, resources: &Resources) -> Self {
         let partitions = resources.topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect_map();
         let facts: Vec<String> = facts(topology, environment, resources).into_iter().collect();
-        Self { partitions, digest: Some(name::hash(&facts.join("\n"))) }
+        Self { partitions, digest: Some(name::hash(&facts.join("\n"))), flows: Flows::default() }
     }
 
     /// Reads the comments that [`Self::comment`] has written. Exports of release 0.2.0-beta have no such comments.
@@ -42,6 +45,8 @@ impl Inventory {
                 && let Ok(count) = count.parse()
             {
                 inventory.partitions.insert(topic.to_owned(), count);
+            } else {
+                inventory.flows.add(entry);
             }
         }
         inventory

@@ -1,8 +1,10 @@
-//! Finds the topic migrations that no exported file can perform: copying a renamed topic, and repartitioning state.
+//! Finds the changes that no exported file can perform: copying a renamed topic, repartitioning state, and preparing
+//! the migration of an edited flow.
 
 use topology::internal::ir::{Cluster, Environment, FlowTopic, Service, TopicId, Topology};
 
-use super::{Inventory, Steps};
+use super::flows::FlowEdits;
+use super::{Inventory, Steps, listed};
 use crate::resources::Resources;
 use crate::service;
 
@@ -16,6 +18,8 @@ pub(crate) struct TopicChanges<'a> {
     target: String,
     /// `None` without a previous export.
     previous: Option<&'a Inventory>,
+    has_edited_flows: bool,
+    edits: FlowEdits<'a>,
 }
 
 /// A renamed topic: one with `was` in the manifest.
@@ -40,7 +44,9 @@ impl<'a> TopicChanges<'a> {
         if service::has_local_registry(topology, environment) {
             target += &format!(" --registry-url {registry}");
         }
-        Self { topology, target, previous }
+        let has_edited_flows = previous.is_some_and(|previous| previous.flows.are_edited(topology, environment));
+        let edits = previous.map(|previous| previous.flows.edits(topology, environment)).unwrap_or_default();
+        Self { topology, target, previous, has_edited_flows, edits }
     }
 
     /// A `topology` command for the deployed cluster. It skips the connectors: either the export creates them,
@@ -52,7 +58,12 @@ impl<'a> TopicChanges<'a> {
 
     /// Whether there is a previous export whose inventory differs from `new` or is missing.
     pub(crate) fn differ_from(&self, new: &Inventory) -> bool {
-        self.previous.is_some_and(|previous| previous.digest != new.digest)
+        self.has_edited_flows || self.previous.is_some_and(|previous| previous.digest != new.digest)
+    }
+
+    /// The processors that have an edited store.
+    pub(crate) fn edited(&self) -> &[&'a Service] {
+        &self.edits.edited
     }
 
     /// Whether a topic must be copied, or state moved.
@@ -63,8 +74,39 @@ impl<'a> TopicChanges<'a> {
     /// Adds the `topology apply` step, unless there is a migration, which runs `apply` itself after stopping services.
     pub(crate) fn apply(&self, steps: &mut Steps) {
         if !self.need_migration() {
-            let instruction = format!("Create or update the topics, schemas and ACLs.{}", self.caveat());
-            steps.run(instruction, [self.command("apply")]);
+            self.run_apply(format!("Create or update the topics, schemas and ACLs.{}", self.caveat()), steps);
+        }
+    }
+
+    fn run_apply(&self, mut instruction: String, steps: &mut Steps) {
+        let FlowEdits { in_rollout, by_command, refused, .. } = &self.edits;
+        let consent = self.edits.consent();
+        if !in_rollout.is_empty() {
+            let names = listed(in_rollout.iter().map(|(service, _)| service.name.as_str()));
+            instruction +=
+                &format!("\nThis also lets the new version of {names} migrate its state during the rollout.");
+        } else if self.has_edited_flows && by_command.is_empty() && refused.is_empty() {
+            instruction += "\nIf it reports that an edit of a flow needs another command, run that next.";
+        }
+        if !consent.is_empty() {
+            instruction +=
+                "\nThat deletes the named values, and no rollback restores them. `topology migrate` would ask instead.";
+        }
+        steps.run(instruction, [self.command("apply") + &consent]);
+        self.migrate(false, steps);
+    }
+
+    /// Adds the migrations that must precede the rollout. Without `topology apply`, a rollout deletes no values.
+    pub(crate) fn migrate(&self, lacks_apply: bool, steps: &mut Steps) {
+        let FlowEdits { in_rollout, by_command, refused, .. } = &self.edits;
+        let lossy =
+            in_rollout.iter().filter(|(_, values)| lacks_apply && !values.is_empty()).map(|(service, _)| service);
+        let commands = by_command.iter().chain(lossy).map(|service| self.command(&format!("migrate {}", service.name)));
+        steps.run("Migrate the state. The old instances then wait for the rollout.", commands);
+        for Service { name, .. } in refused {
+            let instruction =
+                format!("The new version of `{name}` cannot use its state. Take one of the remedies that this prints.");
+            steps.run(instruction, [self.command("plan")]);
         }
     }
 
@@ -99,7 +141,7 @@ impl<'a> TopicChanges<'a> {
             )
         });
         let instruction = format!("Change the topics.{}{}", copies.collect::<String>(), self.caveat());
-        steps.run(instruction, [self.command("apply")]);
+        self.run_apply(instruction, &mut steps);
         let moves = self.grown().map(|service| self.command(&format!("processors repartition {}", service.name)));
         steps.run("Move the state to the new partitions.", moves);
         steps

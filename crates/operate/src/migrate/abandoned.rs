@@ -21,6 +21,7 @@ pub(super) fn reports(plan: &Plan, service: &Service) -> Vec<StoreReport> {
             stage: stage.to_owned(),
             verbs: vec![format!("topic `{topic}` is drained, and then no longer used")],
             loses_values: false,
+            drops_stage: false,
         })
     };
     plan.notices.iter().filter_map(report).collect()

@@ -28,14 +28,14 @@ impl ProcessorMigration<'_> {
             let count = self.count_entries(&format!("{group}-{}{CHANGELOG_SUFFIX}", report.stage))?;
             report.verbs.extend(count.map(|count| format!("entries in its store: {count}")));
         }
-        Ok(StoreReport { loses_values: true, ..report })
+        Ok(StoreReport { loses_values: true, drops_stage: true, ..report })
     }
 
     /// Call it while the group is empty. The offsets come last, because a plan finds the stages there, so that another
     /// run finishes an interrupted one.
     pub(super) fn drop_stages(&self) -> Result<(), Failure> {
         let service = self.program.service;
-        let is_reported = self.stores.iter().flat_map(|store| &store.verbs).any(|line| DroppedStages::is_line(line));
+        let is_reported = self.stores.iter().any(|store| store.drops_stage);
         let Some(processor) = service.processor().filter(|_| is_reported) else { return Ok(()) };
         let group = self.context.group(self.processor())?;
         self.drop_from_records(group.id())?;

@@ -89,8 +89,13 @@ impl<'a> Backfill<'a> {
         for (stage, fields) in self.scope.stores() {
             let processor = self.service.name.to_string();
             let migrated = stores.extract_if(.., |store| store.processor == processor && store.stage == stage).next();
-            let mut store =
-                migrated.unwrap_or(StoreReport { processor, stage, verbs: Vec::new(), loses_values: false });
+            let mut store = migrated.unwrap_or(StoreReport {
+                drops_stage: false,
+                processor,
+                stage,
+                verbs: Vec::new(),
+                loses_values: false,
+            });
             store.verbs.retain(|line| {
                 let is_named = line.split([':', ' ']).next().is_some_and(|field| fields.contains(field));
                 line.ends_with(&Verb::Drop.to_string()) || !(fields.is_empty() || is_named)
@@ -140,7 +145,7 @@ pub(super) fn swap(
         Some(folder) => processes::control(folder, action, &instances, observer).map(drop),
         None => Ok(()),
     };
-    let savepoint = savepoint::reach(context, name, observer)?;
+    let savepoint = savepoint::reach(context, name, savepoint::Drain::Required, observer)?;
     let has_left = savepoint.is_group_empty();
     if !has_left {
         let Some(group) = pause::wait_for_external_members(context, name, observer, is_cancelled)? else {

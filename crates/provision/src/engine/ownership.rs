@@ -19,6 +19,7 @@ mod environments;
 mod protection;
 mod repairs;
 mod store;
+pub(crate) mod wanted_flows;
 
 use std::collections::BTreeSet;
 

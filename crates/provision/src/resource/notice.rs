@@ -470,6 +470,15 @@ pub enum Notice {
         needs_migration: bool,
         /// Whether `topology migrate` must stop the old flow at a savepoint.
         needs_savepoint: bool,
+        /// Whether the rollout of an exported deployment can migrate the store instead.
+        #[serde(default)]
+        migrates_in_rollout: bool,
+        /// The fields whose stored values are deleted, as `STAGE.FIELD`, or as `STAGE` if that has only one value.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        deleted_values: Vec<String>,
+        /// Whether the stage was removed, and its pending results are discarded.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        drops_stage: bool,
     },
     /// A finding about the database of a connector, which does not block the plan.
     Database(connectors::DatabaseWarning),

@@ -7,6 +7,7 @@
 pub(crate) mod baseline;
 pub(crate) mod external;
 pub(crate) mod history;
+pub(crate) mod wanted_flows;
 pub(crate) mod origin;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -21,6 +21,7 @@ use super::external::External;
 use super::ownership::baseline::Baselines;
 use super::ownership::history::AppliedHistories;
 use super::ownership::origin::{DesiredEnvironment, Origin};
+use super::ownership::wanted_flows::WantedDigests;
 use super::ownership::{Claimant, Deletion};
 use super::replica::model::Placement;
 use super::selection::Selection;
@@ -195,6 +196,7 @@ pub struct Recorded {
     pub(crate) last_applied: BTreeMap<String, CommitId>,
     pub(crate) baselines: Baselines,
     pub(crate) histories: AppliedHistories,
+    pub(crate) wanted_flows: WantedDigests,
 }
 
 /// The SCRAM users and client quotas of a cluster.

@@ -83,7 +83,7 @@ fn drop_stages(
     let mut dropped = DroppedStages::default();
     dropped.take_from_record(flow, before);
     let effects = dropped.0.into_iter().map(|(stage, lines)| {
-        let lines = StoreChange::dropped_lines(&stage, lines, processor);
+        let lines = StoreChange::dropping(&stage, lines, processor).verbs;
         format!("The effect on stage `{stage}` is:\n    {}", lines.join("\n    "))
     });
     let name = &service.name;

@@ -21,7 +21,8 @@ mod reported;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use codec::internal::migration::{COMPARISONS, REPARTITIONED_TYPE, verdict};
+use codec::internal::description;
+use codec::internal::migration::{COMPARISONS, verdict};
 use codec::offset_metadata::rows_of;
 use codec::state_identity::{
     AccumulatorField, Dependency, DependencyKind, FunctionIndex, IncompatibleEdit, Properties, SettingValue,
@@ -246,7 +247,7 @@ impl<'t> Analysis<'t> {
             for input in &part.inputs {
                 let Input::Own(FlowRole::Repartition(from)) = input else { continue };
                 let from = self.processor.stage(*from);
-                let what = format!("{REPARTITIONED_TYPE}`{}`", from.origin());
+                let what = description::repartitioned_type(from.origin().as_str());
                 for (_, identity) in all.iter_mut().filter(|(store, _)| part.stages.contains(*store)) {
                     identity
                         .properties
@@ -309,8 +310,9 @@ impl<'t> Analysis<'t> {
             Operation::Sink(sink) => {
                 let topics = sink.topics.iter().map(|topic| &self.topology[topic.value]);
                 for topic in topics.filter(|topic| topic.tombstones).flat_map(topic_names) {
-                    add(format!("sink {topic}"), DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
-                    add(format!("keys in {topic}"), DependencyKind::Deletions, &|lineage| lineage.new_keys(id));
+                    let [rows, keys] = description::sink_dependencies(topic);
+                    add(rows, DependencyKind::Deletions, &|lineage| lineage.inputs(id, Need::Keys));
+                    add(keys, DependencyKind::Deletions, &|lineage| lineage.new_keys(id));
                 }
             }
             Operation::Aggregate(aggregate) => {

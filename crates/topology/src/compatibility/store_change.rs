@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use codec::internal::migration::{FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
 use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, steps};
+use codec::internal::wanted_flow::deployment_steps;
 use codec::state_identity::{DependencyKind, StateIdentity};
 
 use super::STATE_LEFT_BEHIND;
@@ -24,6 +25,8 @@ pub struct StoreChange {
     pub migration: Option<Migration>,
     /// Whether the old flow must stop at a savepoint. Every migration needs that.
     pub needs_savepoint: bool,
+    /// Whether its stage was removed, and its pending results are discarded.
+    pub drops_stage: bool,
 }
 
 impl StoreChange {
@@ -56,14 +59,14 @@ impl StoreChange {
                 "the edit of `{stages}` applies to new records; existing state keeps its keys and values"
             ));
         }
-        Some(Self { verbs, migration, needs_savepoint })
+        Some(Self { verbs, migration, needs_savepoint, drops_stage: false })
     }
 
     /// The change of a migration, without the edits upstream of its store.
     pub fn of(migration: Migration) -> Self {
         let verbs =
             Self::lines(&migration.fields, migration.longer_grace).into_iter().chain(migration.effects()).collect();
-        Self { verbs, migration: Some(migration), needs_savepoint: true }
+        Self { verbs, migration: Some(migration), needs_savepoint: true, drops_stage: false }
     }
 
     /// Whether the new flow does not start until the store is migrated.
@@ -71,11 +74,24 @@ impl StoreChange {
         self.migration.as_ref().is_some_and(|migration| !migration.is_optional)
     }
 
-    /// The lines for a [dropped](codec::internal::dropped) stage, with a hint if `processor` may have renamed it.
-    pub fn dropped_lines(stage: &str, lines: BTreeSet<String>, processor: &Processor) -> Vec<String> {
+    /// Whether a rollout migrates the store, with consent to its [deleted values](Self::deleted_values). Only the service
+    /// can tell whether a derivation replaces rows, so that needs `topology migrate`.
+    pub fn migrates_in_rollout(&self) -> bool {
+        let is_enough = |migration: &Migration| migration.derivation.is_none() && !migration.has_other_losses();
+        !self.drops_stage && self.migration.as_ref().is_some_and(is_enough)
+    }
+
+    /// The fields whose stored values are deleted, as `STAGE.FIELD` or `STAGE`.
+    pub fn deleted_values(&self) -> Vec<String> {
+        self.migration.iter().flat_map(Migration::deleted_values).collect()
+    }
+
+    /// The change of a [dropped](codec::internal::dropped) stage, with a hint if `processor` may have renamed it.
+    pub fn dropping(stage: &str, lines: BTreeSet<String>, processor: &Processor) -> Self {
         let may_be_renamed = processor.has_state() && processor.flow.iter().all(|own| own.origin().as_str() != stage);
         let hint = may_be_renamed.then(|| format!("if the stage was renamed, write `was: {stage}` to keep its state"));
-        lines.into_iter().chain(hint).collect()
+        let verbs = lines.into_iter().chain(hint).collect();
+        Self { verbs, migration: Some(Migration::default()), needs_savepoint: true, drops_stage: true }
     }
 
     /// The lines for these fields, and for a grace period that grows from the first number of milliseconds to the second.
@@ -105,9 +121,9 @@ impl StoreChange {
         let subject = format!("stage `{}` of `{service}`", stage.name);
         let finding = if self.needs_savepoint {
             let need = if self.needs_migration() { "migration" } else { "savepoint" };
-            Diagnostic::warning(STATE_CHANGED, format!("{subject} needs a {need}")).help(format!(
-                "run `topology migrate {service}` before the new version starts; on a local cluster, `topology up` does that"
-            ))
+            let rollout = self.migrates_in_rollout().then(|| self.deleted_values());
+            Diagnostic::warning(STATE_CHANGED, format!("{subject} needs a {need}"))
+                .help(deployment_steps(service.as_str(), rollout.as_deref()))
         } else {
             Diagnostic::advice(STATE_CHANGED, format!("{subject} continues with its existing state")).help(format!(
                 "to apply the edit to earlier records too, run `topology migrate {service} --backfill {}`",

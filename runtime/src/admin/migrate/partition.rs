@@ -23,6 +23,7 @@ use crate::streams::erased::StateType;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::scratch::ScratchStore;
 use crate::streams::state::elements::ElementStore;
+use crate::streams::state::evolution::partials::{PartialLayout, PartialType};
 use crate::streams::state::evolution::{FieldMigration, StoreSchema};
 use crate::streams::state::key::KeyLayout;
 use crate::streams::state::store::RESERVED_PREFIX;
@@ -38,13 +39,20 @@ pub(in crate::admin) struct DeclaredStore {
     /// The state that has the store, if other stages can be derived from its rows.
     pub(super) base_type: Option<StateType>,
     pub(super) window_fingerprint: Option<u32>,
+    pub(super) partials: Option<PartialType>,
+    pub(super) partial_topics: Vec<&'static str>,
+    /// The topics that its sub-topology reads.
+    pub(super) inputs: Vec<&'static str>,
 }
 
 pub(in crate::admin) struct PartitionMigration {
     pub(in crate::admin) store: DeclaredStore,
     pub(in crate::admin) partition: i32,
     pub(in crate::admin) migration: Migration,
-    recorded: StateIdentity,
+    pub(super) recorded: StateIdentity,
+    /// The layouts of the partial aggregates in flight that its task must convert, and the latest time of any.
+    pub(super) earlier_partials: Vec<PartialLayout>,
+    pub(super) latest_in_flight: Option<i64>,
     content: StoredContent,
 }
 
@@ -70,7 +78,20 @@ type RecordSink<'s> = &'s mut dyn FnMut(StateRecord<'_>) -> Result<(), ServiceEr
 
 impl PartitionMigration {
     pub(super) fn new(store: DeclaredStore, partition: i32, recorded: StateIdentity, migration: Migration) -> Self {
-        Self { store, partition, migration, recorded, content: StoredContent::default() }
+        let content = StoredContent::default();
+        Self { store, partition, migration, recorded, earlier_partials: Vec::new(), latest_in_flight: None, content }
+    }
+
+    /// The migration that only writes the identity of a partition again.
+    pub(super) fn unchanged(store: DeclaredStore, partition: i32, recorded: Option<StateIdentity>) -> Self {
+        let recorded = recorded.unwrap_or_else(|| StateIdentity { is_empty: true, ..store.identity.clone() });
+        let migration = Migration { fields: Vec::new(), ..Migration::keeping(&store.identity) };
+        Self::new(store, partition, recorded, migration)
+    }
+
+    /// The schema of the last value that was read.
+    pub(super) fn last_schema(&self) -> Option<&StateSchema> {
+        self.content.schemas.values().find(|schema| Some(schema.fingerprint) == self.content.last_fingerprint)
     }
 
     /// Creates the temporary store, if this one of `count` partitions needs one. Call it before the first record.
@@ -122,9 +143,10 @@ impl PartitionMigration {
         Ok(())
     }
 
-    /// Fails if windows have closed whose results the old flow has yet to emit.
+    /// Fails if windows have closed whose results the old flow has yet to emit, and the new flow would close others.
     pub(super) fn check_due_results(&self) -> Result<(), ServiceError> {
-        if !self.content.checkpoint.is_interrupted {
+        let Migration { window, longer_grace, .. } = &self.migration;
+        if !self.content.checkpoint.is_interrupted || (window.is_none() && longer_grace.is_none()) {
             return Ok(());
         }
         Err(error(
@@ -151,7 +173,9 @@ impl PartitionMigration {
         }
         let watermark = self.content.checkpoint.watermark.or(self.content.stream_time).unwrap_or(i64::MIN);
         let identity = self.migration.identity(&self.store.identity, &self.recorded, watermark);
-        sink(self.record(state_identity::KEY, Some(&identity.map_err(needs_rebuild)?.to_bytes()), None))?;
+        let mut identity = identity.map_err(needs_rebuild)?;
+        PartialLayout::record(&self.earlier_partials, &mut identity);
+        sink(self.record(state_identity::KEY, Some(&identity.to_bytes()), None))?;
         Ok(count)
     }
 

@@ -42,11 +42,8 @@ impl<'d> RowCounter<'d> {
     }
 }
 
-/// Waits until the CLI has stopped the instances. Does nothing if an operator started this process.
+/// Waits until the CLI has stopped the instances.
 pub(super) async fn await_cli(driver: &Driver<MigrateRequest>) -> Result<(), ServiceError> {
-    if driver.terminal.is_some() {
-        return Ok(());
-    }
     let confirmation = await_confirmation(driver.service.shutdown().clone());
     send_line(serde_json::to_string(&MigrationStatus::Ready))?;
     confirmation.await.map_err(|_| interrupted())

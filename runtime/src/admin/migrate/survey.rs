@@ -17,25 +17,33 @@ use crate::admin::replay::is_readable;
 use crate::engine::RawRecord;
 use crate::processor::Processor;
 use crate::service::ServiceError;
+use crate::streams::checkpoint::STORE_KEY;
 use crate::streams::state::identity::{StoreIdentity, TAIL_LENGTH};
 use crate::streams::state::store::RESERVED_PREFIX;
 
-type Survey = BTreeMap<(&'static str, i32), Found>;
+/// The key under which a migration records how many instances it has stopped. Restores and earlier releases skip keys
+/// with the prefix of checkpoints. The number is the format version.
+pub(super) const INSTANCES_KEY: &[u8] = b"\xff\xfftopology-offsets-instances1";
+
+type Tails = BTreeMap<(&'static str, i32), Found>;
+
+/// The state of a processor, compared with the flow of this build.
+pub(in crate::admin) struct Survey {
+    pub(super) stores: Vec<DeclaredStore>,
+    /// The last identity in each changelog partition that has one.
+    pub(super) recorded: BTreeMap<(&'static str, i32), StateIdentity>,
+    pub(super) outdated: Vec<PartitionMigration>,
+    pub(super) missed: MissedRecords,
+    /// How many instances the last migration has stopped, if no store has been used since.
+    pub(in crate::admin) stopped_instances: usize,
+}
 
 /// What has been read from one changelog partition.
 #[derive(Default)]
 struct Found {
     identity: Option<Vec<u8>>,
     has_entries: bool,
-}
-
-/// The partitions of a [`survey`].
-pub(super) async fn outdated(
-    processor: &Processor,
-    force: Force,
-    driver: &Driver<MigrateRequest>,
-) -> Result<Vec<PartitionMigration>, ServiceError> {
-    Ok(survey(processor, force, driver).await?.0)
+    stopped_instances: usize,
 }
 
 /// Fails if any store cannot be migrated, because neither flow could run after a migration of only the others.
@@ -43,13 +51,13 @@ pub(super) async fn survey(
     processor: &Processor,
     force: Force,
     driver: &Driver<MigrateRequest>,
-) -> Result<(Vec<PartitionMigration>, MissedRecords), ServiceError> {
+) -> Result<Survey, ServiceError> {
     let stores: Vec<DeclaredStore> = processor.streams.identities.iter().map(|it| declared(processor, it)).collect();
     let changelogs: Vec<&'static str> = stores.iter().map(|store| store.changelog).collect();
     let all = read(&changelogs, driver).await?;
-    let missed = Box::pin(MissedRecords::find(processor, &stores, force, driver)).await?;
+    let mut missed = Box::pin(MissedRecords::find(processor, &stores, force, driver)).await?;
     let refuse = |edit: IncompatibleEdit| error(edit, &remedy(processor.application.info.name));
-    let mut unusable = missed.unusable(processor, &stores);
+    let mut unusable = missed.unusable(&stores);
     let mut outdated = Vec::new();
     for store in &stores {
         if force == Force::No && matches!(missed.returning.get(store.changelog), Some((Returning::Refused, _))) {
@@ -84,14 +92,17 @@ pub(super) async fn survey(
     unused.retain(|partition| recorded(&all, *partition).is_none() && !discarded.contains(partition.0));
     windows::add_unused(&mut outdated, &unused);
     report_missed(&missed, &stores, &all, &mut outdated);
-    Ok((outdated, missed))
+    let recorded = all.keys().filter_map(|id| Some((*id, recorded(&all, *id)?))).collect();
+    let stopped_instances = all.values().map(|found| found.stopped_instances).max().unwrap_or_default();
+    missed.skip_derived(processor, &stores, &outdated);
+    Ok(Survey { stores, recorded, outdated, missed, stopped_instances })
 }
 
 /// Reports the tables that catch up and the discarded records, and adds a store if only the offsets need a migration.
 fn report_missed(
     missed: &MissedRecords,
     stores: &[DeclaredStore],
-    all: &Survey,
+    all: &Tails,
     outdated: &mut Vec<PartitionMigration>,
 ) {
     for store in stores {
@@ -111,11 +122,11 @@ fn report_missed(
     }
 }
 
-fn recorded(all: &Survey, partition: (&'static str, i32)) -> Option<StateIdentity> {
+fn recorded(all: &Tails, partition: (&'static str, i32)) -> Option<StateIdentity> {
     StateIdentity::read(all.get(&partition)?.identity.as_deref()?)
 }
 
-fn compare(store: &DeclaredStore, all: &Survey, force: Force) -> Result<Vec<PartitionMigration>, IncompatibleEdit> {
+fn compare(store: &DeclaredStore, all: &Tails, force: Force) -> Result<Vec<PartitionMigration>, IncompatibleEdit> {
     let mut outdated = Vec::new();
     for ((_, partition), found) in all.iter().filter(|((topic, _), _)| *topic == store.changelog) {
         let Some(record) = &found.identity else { continue };
@@ -145,7 +156,7 @@ fn with_shared_retractions(mut discarded: BTreeSet<&'static str>, stores: &[Decl
 }
 
 /// Gives these partitions of a store the same migration, which uses none of their values.
-fn discard(store: &DeclaredStore, partitions: &[(&'static str, i32)], all: &Survey) -> Vec<PartitionMigration> {
+fn discard(store: &DeclaredStore, partitions: &[(&'static str, i32)], all: &Tails) -> Vec<PartitionMigration> {
     let typical = partitions
         .iter()
         .filter_map(|it| recorded(all, *it))
@@ -159,7 +170,7 @@ fn discard(store: &DeclaredStore, partitions: &[(&'static str, i32)], all: &Surv
     migrations.collect()
 }
 
-fn require_identities(outdated: &[PartitionMigration], all: &Survey) -> Result<(), ServiceError> {
+fn require_identities(outdated: &[PartitionMigration], all: &Tails) -> Result<(), ServiceError> {
     let mut unknown = all.iter().filter(|(_, found)| found.has_entries && found.identity.is_none());
     let unknown = unknown.find(|((topic, _), _)| outdated.iter().any(|one| one.store.changelog == *topic));
     let Some(((topic, partition), _)) = unknown else { return Ok(()) };
@@ -170,8 +181,8 @@ fn require_identities(outdated: &[PartitionMigration], all: &Survey) -> Result<(
 }
 
 /// Reads the end of each partition, and then the whole of those that have no identity there.
-async fn read(changelogs: &[&'static str], driver: &Driver<MigrateRequest>) -> Result<Survey, ServiceError> {
-    let mut all = Survey::new();
+async fn read(changelogs: &[&'static str], driver: &Driver<MigrateRequest>) -> Result<Tails, ServiceError> {
+    let mut all = Tails::new();
     let mut unknown = driver.partitions(changelogs)?;
     for length in [TAIL_LENGTH, i64::MAX] {
         if unknown.is_empty() {
@@ -183,6 +194,10 @@ async fn read(changelogs: &[&'static str], driver: &Driver<MigrateRequest>) -> R
             found.has_entries |= !raw.key.unwrap_or_default().starts_with(RESERVED_PREFIX);
             if raw.key == Some(KEY) {
                 found.identity = raw.value.map(<[u8]>::to_vec);
+            } else if raw.key == Some(INSTANCES_KEY) {
+                found.stopped_instances = String::from_utf8_lossy(raw.value.unwrap_or_default()).parse().unwrap_or(0);
+            } else if raw.key == Some(STORE_KEY) {
+                found.stopped_instances = 0;
             }
             Ok(())
         };
@@ -194,7 +209,8 @@ async fn read(changelogs: &[&'static str], driver: &Driver<MigrateRequest>) -> R
 
 fn declared(processor: &Processor, store: &StoreIdentity) -> DeclaredStore {
     let changelog = store.changelog;
-    let mut layouts = processor.streams.topics.iter().flat_map(|topics| &topics.changelogs);
+    let topics = processor.streams.topics.iter().find(|it| it.changelogs.iter().any(|(topic, _)| *topic == changelog));
+    let mut layouts = topics.into_iter().flat_map(|topics| &topics.changelogs);
     DeclaredStore {
         changelog,
         identity: store.resolve(&processor.application.enrich_config.settings),
@@ -202,5 +218,8 @@ fn declared(processor: &Processor, store: &StoreIdentity) -> DeclaredStore {
         keys: layouts.find(|(topic, _)| *topic == changelog).and_then(|(_, layout)| *layout),
         base_type: processor.streams.derivable.iter().find(|it| it.base == changelog).map(|it| it.state_type),
         window_fingerprint: processor.streams.windowed.iter().find(|store| store.0 == changelog).map(|store| store.1),
+        partials: store.partials,
+        partial_topics: store.partial_topics.clone(),
+        inputs: topics.map(|topics| topics.inputs.clone()).unwrap_or_default(),
     }
 }

@@ -1,4 +1,4 @@
-//! Locks the group for a migration, checks that nothing is in flight, and commits the migration in one transaction.
+//! Locks the group for a migration, and commits the migration in one transaction.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,21 +8,19 @@ use tokio::task::block_in_place;
 use topology_codec::internal::migration::MigrateRequest;
 
 use super::missed_records::MissedRecords;
-use super::{PartitionMigration, not_migrated, rollout};
-use crate::admin::driver::{Driver, Phase, ProcessError, blocking, error};
+use super::{PartitionMigration, consent, not_migrated};
+use crate::admin::driver::{Driver, blocking, error};
 use crate::admin::group_lock::GroupLock;
-use crate::admin::reader::{MergingReader, REQUEST_TIMEOUT};
+use crate::admin::reader::REQUEST_TIMEOUT;
 use crate::admin::writer::StateWriter;
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
-use crate::engine::RawRecord;
-use crate::engine::watermark::Framing;
 use crate::librdkafka::OffsetCommit;
 use crate::processor::Processor;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::streams::admin_io::{Consumer as _, QuietContext};
-use crate::streams::checkpoint::{CheckpointRecord, Layout, Recovery, replaced_flows};
+use crate::streams::checkpoint::{CheckpointRecord, Layout, replaced_flows};
 
 /// If this process dies, a restore waits until its transaction times out, so the timeout depends on the size.
 const MIN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -42,7 +40,7 @@ pub(super) struct Size {
 /// The group of a processor, while this process is its only member.
 pub(super) struct LockedGroup<'d> {
     driver: &'d Driver<MigrateRequest>,
-    layout: Layout,
+    pub(super) layout: Layout,
     outputs: Vec<TopicSchemas>,
     /// The digest of the new flow.
     flow: u32,
@@ -82,33 +80,9 @@ impl<'d> LockedGroup<'d> {
         Ok(group)
     }
 
-    /// Fails if an internal topic has unread records, which may be partial aggregates of the old functions.
-    pub(super) async fn check_drained(&self) -> Result<(), ServiceError> {
-        let Driver { config, service, .. } = self.driver;
-        let mut partitions = self.driver.partitions(&self.layout.inputs)?;
-        partitions.retain(|(topic, _)| self.layout.internal.contains(topic));
-        if partitions.is_empty() {
-            return Ok(());
-        }
-        let offsets = blocking(|| Recovery::new(self.layout.clone(), config, service.shutdown())?.offsets())?;
-        let mut unread = blocking(|| MergingReader::open_unread(config, &partitions, &offsets))?;
-        let check = |topic: &str, raw: &RawRecord<'_>| match Framing::of(raw) {
-            Framing::Marker(_) => Ok(()),
-            _ => Err(ProcessError::Fatal(error(
-                format!(
-                    "partition {} of `{topic}` has records in flight, which the new flow may misread",
-                    raw.partition
-                ),
-                "start the previous version and run `topology migrate`, which drains them; or discard them with `--force`. \
-                 Nothing was changed",
-            ))),
-        };
-        self.driver.read(&mut unread, Phase::Comparing, check).await
-    }
-
     /// The records that name the flows at the savepoint, whose answers are deleted after the migration.
     pub(super) fn replaced_flows(&self, partitions: &[PartitionMigration]) -> Vec<CheckpointRecord> {
-        let mut flows = rollout::paused_flows(&self.layout.inputs, self.driver);
+        let mut flows = consent::paused_flows(&self.layout.inputs, self.driver);
         flows.remove(&self.flow);
         if flows.is_empty() {
             return Vec::new();

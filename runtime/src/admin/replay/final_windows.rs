@@ -6,14 +6,11 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use topology_codec::internal::description::{Windows, emits_final};
 use topology_codec::internal::migration::{closed_until, earlier_windows};
 use topology_codec::state_identity::StateIdentity;
 
 use super::diff::{Side, StateDiff};
-
-/// The names of two properties in the identity of an aggregation.
-const WINDOW: &str = "its window";
-const EMIT: &str = "its `emit`";
 
 /// A final window that closes at other times than the one that wrote the state.
 pub(super) struct ChangedWindow {
@@ -35,13 +32,13 @@ pub(super) struct OpenWindows {
 impl ChangedWindow {
     /// An unchanged definition, whose state can still have closed other windows than a replay.
     pub(super) fn of(own: &StateIdentity) -> Option<Self> {
-        Some(Self { stage: own.stage.clone(), is_regular: final_window(own)?.contains(" every ") })
+        Some(Self { stage: own.stage.clone(), is_regular: final_window(own)?.is_regular() })
     }
 
     pub(super) fn between(recorded: &StateIdentity, own: &StateIdentity) -> Option<Self> {
         let old = final_window(recorded)?;
         let new = final_window(own)?;
-        let is_regular = [old, new].iter().all(|window| window.contains(" every "));
+        let is_regular = old.is_regular() && new.is_regular();
         // After a migration of the windows or their grace period, a replay can reopen those that had closed.
         let was_migrated = closed_until(recorded) > i64::MIN || !earlier_windows(recorded).is_empty();
         (old != new || recorded.grace != own.grace || was_migrated)
@@ -83,8 +80,8 @@ impl OpenWindows {
     }
 }
 
-fn final_window(identity: &StateIdentity) -> Option<&String> {
-    identity.properties.get(EMIT).filter(|is_final| *is_final == "true").and(identity.properties.get(WINDOW))
+fn final_window(identity: &StateIdentity) -> Option<Windows<'_>> {
+    Windows::of(identity).filter(|_| emits_final(identity))
 }
 
 /// The windows of `own` that start before all windows that `other` has in the same partition.

@@ -12,6 +12,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::block_in_place;
 use topology_codec::admin::ReplayOutput;
+use topology_codec::internal::wanted_flow;
 
 use super::Replay;
 use super::diff::Difference;
@@ -149,8 +150,12 @@ impl Replay<'_> {
             offsets.push((topic, partition, blocking(|| self.sources.end_of(topic, partition))?));
         }
         let rewrite = blocking(|| Rewrite::new(&self.recovery))?;
-        let (checkpoints, metadata) =
+        let (mut checkpoints, metadata) =
             (blocking(|| rewrite.at(&offsets, &self.recreated))?, blocking(|| rewrite.metadata())?);
+        // An instance of the flow that was wanted for the previous state must not migrate this one.
+        for changelog in blocking(|| self.recovery.first_partition_values(wanted_flow::KEY))?.into_keys() {
+            checkpoints.push(CheckpointRecord { changelog, partition: 0, key: wanted_flow::KEY.to_vec(), value: None });
+        }
         transaction.open().map_err(not_replaced)?;
         let written = self.write_rows(writer, &checkpoints).map_err(not_replaced);
         let count = match written.and_then(|count| transaction.flush().map(|()| count).map_err(not_replaced)) {

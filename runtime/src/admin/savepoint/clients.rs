@@ -1,6 +1,7 @@
 //! Gives the savepoint algorithm access to the cluster, through the clients of a service. Everything here blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use auth::kafka::ClientConfig;
@@ -13,6 +14,7 @@ use topology_codec::internal::savepoint::{
 
 use crate::admin::driver::Driver;
 use crate::admin::reader::REQUEST_TIMEOUT;
+use crate::client::range_read::{self, Next, OffsetRange, RangeRecord};
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::savepoint::cleanup::delete_group;
 use crate::engine::savepoint::follower::message_config;
@@ -26,7 +28,7 @@ pub(super) struct GroupClient<'d, O> {
     topics: GroupTopics,
     /// Waits for no open transaction.
     offsets: StandaloneConsumer,
-    records: StandaloneConsumer,
+    records: Arc<StandaloneConsumer>,
 }
 
 /// The group that carries the messages.
@@ -37,7 +39,7 @@ pub(super) struct MessageClient {
 
 impl<'d, O> GroupClient<'d, O> {
     pub(super) fn connect(driver: &'d Driver<O>) -> KafkaResult<Self> {
-        let records = QuietContext::consumer(&driver.config)?;
+        let records = Arc::new(QuietContext::consumer(&driver.config)?);
         let offsets = QuietContext::consumer(driver.config.clone().set("isolation.level", "read_uncommitted"))?;
         let counts = &driver.partition_counts;
         // The running flow may read other topics than this one, and each of its tasks commits an offset when it starts.
@@ -53,24 +55,17 @@ impl<'d, O> GroupClient<'d, O> {
 
     /// Whether a topic has a record from the start of one of its ranges on.
     fn has_record(&self, topic: &str, ranges: &Ranges) -> KafkaResult<bool> {
-        let mut list = TopicPartitionList::new();
-        let mut unread = BTreeSet::new();
-        for ((_, partition), range) in ranges.iter().filter(|(id, range)| id.0 == topic && range.start < range.end) {
-            list.add_partition_offset(topic, *partition, Offset::Offset(range.start))?;
-            unread.insert(*partition);
-        }
-        self.records.assign(&list)?;
-        let start = Instant::now();
-        while !unread.is_empty() {
-            match self.records.poll(POLL_TIMEOUT) {
-                Some(Ok(_)) => break,
-                Some(Err(KafkaError::PartitionEOF(partition))) => unread.retain(|other| *other != partition),
-                _ if start.elapsed() < REQUEST_TIMEOUT => {}
-                _ => return Err(KafkaError::MessageConsumption(RDKafkaErrorCode::OperationTimedOut)),
-            }
-        }
+        let own = ranges.iter().filter(|(id, range)| id.0 == topic && !range.is_empty());
+        let mut unread: Vec<_> =
+            own.map(|(id, range)| OffsetRange { topic, partition: id.1, next: Some(range.start), end: None }).collect();
+        let (start, mut is_found) = (Instant::now(), false);
+        let search = |_, record: KafkaResult<RangeRecord<'_>>| {
+            is_found = true;
+            record.map(|_| Next::Stop)
+        };
+        let outcome = range_read::read(&self.records, &mut unread, || start.elapsed() > REQUEST_TIMEOUT, search);
         self.records.unassign()?;
-        Ok(!unread.is_empty())
+        outcome.map(|()| is_found)
     }
 }
 

@@ -1,10 +1,8 @@
 //! Reads the committed offsets of a group and the last flow records of changelogs. All methods block.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
@@ -14,16 +12,13 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::flow_record::{FlowRecord, TailSearch};
 
 use crate::client::log_offsets;
-use crate::client::read_watch::ReadWatch;
+use crate::client::range_read::{self, Next, OffsetRange, RangeRecord};
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
-use crate::librdkafka::PartitionQueue;
 use crate::service::Shutdown;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many changelogs are read at a time. Each can prefetch several megabytes.
 const MAX_CONCURRENT_PARTITIONS: usize = 16;
-const BATCH_SIZE: usize = 1000;
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Where the search of a changelog starts.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,15 +34,6 @@ pub(super) struct HistoryReader {
     probe: StandaloneConsumer,
     config: ClientConfig,
     shutdown: Shutdown,
-}
-
-/// A range of partition 0 that is being read.
-struct RangeRead<'s> {
-    topic: &'s String,
-    search: &'s mut TailSearch,
-    offsets: Range<i64>,
-    queue: PartitionQueue,
-    watch: ReadWatch,
 }
 
 impl HistoryReader {
@@ -150,62 +136,25 @@ impl HistoryReader {
         client: &Arc<StandaloneConsumer>,
         searches: &mut [(TailSearch, String)],
     ) -> KafkaResult<bool> {
-        let (mut assigned, mut reads) = (TopicPartitionList::new(), Vec::new());
+        let (mut ranges, mut unfinished) = (Vec::new(), Vec::new());
         for (search, topic) in searches {
             let Some(offsets) = search.next_range() else { continue };
-            assigned.add_partition_offset(topic, 0, Offset::Offset(offsets.start))?;
-            let queue = PartitionQueue::open(client, topic, 0);
-            let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
-            reads.push(RangeRead { topic, search, offsets, queue, watch: ReadWatch::default() });
+            ranges.push(OffsetRange { topic, partition: 0, next: Some(offsets.start), end: Some(offsets.end) });
+            unfinished.push(search);
         }
-        if reads.is_empty() {
+        if ranges.is_empty() {
             return Ok(false);
         }
-        client.assign(&assigned)?;
-        let mut checked = Instant::now();
-        while !reads.is_empty() {
-            if self.shutdown.is_set() {
-                return Err(KafkaError::Canceled);
+        let is_final = |code| is_unavailable(code) || is_undecodable(code);
+        let add = |index: usize, record: KafkaResult<RangeRecord<'_>>| {
+            match record {
+                Ok(record) => unfinished[index].add(record.key, record.value),
+                Err(error) if error.rdkafka_error_code().is_some_and(is_final) => unfinished[index].give_up(),
+                Err(error) => return Err(error),
             }
-            // The client reports no error while a partition has no leader.
-            if checked.elapsed() >= REQUEST_TIMEOUT {
-                let offline = self.offline().unwrap_or_default();
-                if reads.iter().any(|read| offline.contains(read.topic)) {
-                    return Err(KafkaError::MessageConsumption(RDKafkaErrorCode::LeaderNotAvailable));
-                }
-                checked = Instant::now();
-            }
-            client.poll(Duration::ZERO);
-            reads.iter_mut().try_for_each(RangeRead::take_fetched)?;
-            reads.retain(|read| !read.offsets.is_empty());
-            thread::sleep(POLL_INTERVAL);
-        }
-        Ok(true)
-    }
-}
-
-impl RangeRead<'_> {
-    fn take_fetched(&mut self) -> KafkaResult<()> {
-        let batch = self.queue.take(BATCH_SIZE);
-        for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
-            let next = match fetched.error() {
-                Some(RDKafkaErrorCode::PartitionEOF) => fetched.offset(),
-                Some(code) if is_unavailable(code) || is_undecodable(code) => {
-                    self.search.give_up();
-                    self.offsets.end
-                }
-                Some(code) => return Err(KafkaError::MessageConsumption(code)),
-                None => {
-                    if self.offsets.contains(&fetched.offset()) {
-                        self.search.add(fetched.key(), fetched.value());
-                    }
-                    fetched.offset() + 1
-                }
-            };
-            self.offsets.start = self.offsets.start.max(next);
-        }
-        self.watch.observe(self.topic, 0, self.offsets.clone());
-        Ok(())
+            Ok(Next::Continue)
+        };
+        range_read::read(client, &mut ranges, || self.shutdown.is_set(), add).map(|()| true)
     }
 }
 

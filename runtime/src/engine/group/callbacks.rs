@@ -27,6 +27,7 @@ impl ClientContext for Member {
     fn stats(&self, statistics: Statistics) {
         config::note_brokers(&statistics, &self.readiness);
         self.prefetch.note_statistics(&statistics);
+        self.balance.get().into_iter().for_each(|balance| balance.note_statistics(&statistics));
         for (topic, partition, owned) in self.assignment().iter_mut() {
             let reported = statistics.topics.get(topic).and_then(|topic| topic.partitions.get(&partition));
             let Some(reported) = reported else { continue };
@@ -56,11 +57,13 @@ fn has_read_all(reported: &statistics::Partition) -> bool {
 }
 
 impl ConsumerContext for Member {
-    /// Rebalances as the client does by default, but also assigns and revokes the partitions of co-partitioned topics.
+    /// Rebalances as the client does by default, but also assigns and revokes the partitions that follow others.
     fn rebalance(&self, client: &Client, code: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
+        let is_assignment = code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+        self.balance.get().into_iter().for_each(|balance| balance.rebalance(client, is_assignment, partitions));
         self.co_partitioning.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
-        if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
+        if is_assignment {
             self.begin_assignment(client, partitions);
             let mut positioned = partitions.clone();
             let resolved = positions::fill(client, &mut positioned, &self.shutdown);

@@ -25,6 +25,7 @@ use tokio::sync::Semaphore;
 use topology_codec::offset_metadata::PendingResults;
 
 use super::assignment::{self, AssignedPartition, Assignment};
+use super::balance::Balance;
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
 use super::handle::GroupHandle;
@@ -133,6 +134,8 @@ pub(crate) struct Member {
     /// The member id at the last assignment.
     assigned_to: Mutex<Option<String>>,
     pub(super) co_partitioning: CoPartitioning,
+    /// Set before the member joins, if it subscribes to one topic for all its sub-topologies.
+    pub(super) balance: OnceLock<Balance>,
     pub(super) prefetch: Prefetch,
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
@@ -194,6 +197,7 @@ impl Member {
             assignment: Mutex::default(),
             assigned_to: Mutex::default(),
             co_partitioning: CoPartitioning::default(),
+            balance: OnceLock::new(),
             prefetch: Prefetch::default(),
             own_topics: membership.own_topics,
             routes: routes.collect(),

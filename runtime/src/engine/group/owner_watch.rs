@@ -33,7 +33,7 @@ type Partitions = BTreeSet<(&'static str, i32)>;
 pub(super) struct OwnerWatch {
     config: ClientConfig,
     /// The topics that the member subscribes to.
-    topics: Vec<&'static str>,
+    pub(super) topics: Vec<&'static str>,
     /// `None` once the assignment is known to be complete.
     due: Option<Instant>,
     check: Option<JoinHandle<Option<Partitions>>>,
@@ -47,10 +47,10 @@ pub(super) struct OwnerWatch {
 }
 
 impl OwnerWatch {
-    pub(super) fn new(mut config: ClientConfig, topics: &[&'static str]) -> Self {
+    pub(super) fn new(mut config: ClientConfig) -> Self {
         // This is also the client's own timeout for the request, which must not expire while the client exists.
         config.set("socket.timeout.ms", "60000").set("statistics.interval.ms", "0");
-        let (topics, suspects) = (topics.to_vec(), Partitions::new());
+        let (topics, suspects) = (Vec::new(), Partitions::new());
         Self { config, topics, due: None, check: None, rebalances: 0, suspects, stall: None, rejoins: 0 }
     }
 
@@ -100,7 +100,8 @@ fn unowned(config: &ClientConfig, group: &str, topics: &[&'static str]) -> Optio
         }
     }
     let group = describe_group(admin.inner(), group, DESCRIBE_TIMEOUT).ok().filter(|group| group.is_stable)?;
-    let owned: BTreeSet<(&str, i32)> = group.owned.iter().map(|(topic, partition)| (&**topic, *partition)).collect();
+    let owned = group.assignments.values().flatten();
+    let owned: BTreeSet<(&str, i32)> = owned.map(|(topic, partition)| (&**topic, *partition)).collect();
     partitions.retain(|partition| !owned.contains(partition));
     Some(partitions)
 }

@@ -1,8 +1,8 @@
 //! Keeps an instance out of its group while a command changes its state or its offsets, and decides whether it returns.
 //!
-//! An instance whose flow was replaced does not exit, because its supervisor would start the same flow again.
+//! An instance whose flow was replaced does not exit, because its supervisor would start the same flow again. It returns
+//! if a later migration goes back to its flow, because an undone rollout does not replace it.
 
-use std::future::pending;
 use std::sync::atomic::Ordering;
 
 use super::SavepointExchange;
@@ -30,6 +30,11 @@ impl SavepointExchange {
         is_admitted
     }
 
+    /// Whether a command keeps the instance out of its group.
+    pub(crate) fn is_absent(&self) -> bool {
+        *self.presence.borrow() != Presence::Member
+    }
+
     /// Whether the instance is in its group, and no command has paused it.
     pub(crate) fn is_processing(&self) -> bool {
         self.has_joined.load(Ordering::Relaxed) && self.request.borrow().is_none() && self.admits_member()
@@ -41,34 +46,42 @@ impl SavepointExchange {
         F: Future<Output = Result<(), ServiceError>>,
     {
         let mut changes = self.presence.subscribe();
-        let reason = loop {
+        let mut stall = None;
+        loop {
             let presence = *changes.borrow_and_update();
-            match presence {
-                Presence::Member => {}
+            let refusal = match presence {
+                Presence::Member => None,
                 Presence::Absent => {
                     let reason = "waiting outside the group while a migration runs";
                     tracing::info!("{reason}");
                     service.set_waiting_quietly(Need::Group, reason);
+                    None
                 }
                 Presence::Returning => match check().await {
                     Ok(()) => {
+                        if stall.is_some() {
+                            service.set_waiting_quietly(Need::Group, "rejoining the group after a rollback");
+                        }
                         self.presence.send_if_modified(|presence| {
                             // Another command may have come and gone during the check.
                             let is_current = matches!(changes.has_changed(), Ok(false));
                             *presence = if is_current { Presence::Member } else { *presence };
                             is_current
                         });
+                        None
                     }
-                    Err(error) if self.has_joined.load(Ordering::Relaxed) => break Chain(&error).to_string(),
+                    Err(error) if self.has_joined.load(Ordering::Relaxed) => Some(Chain(&error).to_string()),
                     Err(error) => return error,
                 },
-                Presence::Retired => break "a migration has replaced its flow".to_owned(),
+                Presence::Retired => Some("a migration has replaced its flow".to_owned()),
+            };
+            drop(stall.take());
+            if let Some(reason) = refusal {
+                let stopped = "this instance has stopped processing, and must be replaced by the new version";
+                service.readiness().mark_met(Need::Group);
+                stall = Some(service.readiness().stall(format!("{stopped}: {reason}")));
             }
             changes.changed().await.ok();
-        };
-        let reason = format!("this instance has stopped processing, and must be replaced by the new version: {reason}");
-        service.readiness().mark_met(Need::Group);
-        let _stall = service.readiness().stall(reason);
-        pending().await
+        }
     }
 }

@@ -121,6 +121,7 @@ impl RequestFollower {
         let SavepointExchange { presence, has_joined, .. } = &*self.exchange;
         presence.send_if_modified(|presence| {
             let next = match (*presence, instruction) {
+                (Presence::Retired, Instruction::Retire(flow)) if flow == Some(self.flow) => Presence::Returning,
                 (Presence::Retired, _) | (_, Instruction::Claim) => *presence,
                 (_, Instruction::Retire(flow)) if flow != Some(self.flow) && has_joined.load(Ordering::Relaxed) => {
                     Presence::Retired

@@ -25,6 +25,7 @@ impl Definition {
         if may_hold_packs(schemas.topic) && K::decode(None, &schemas.key).is_err() {
             self.packable.push(schemas.topic);
         }
+        self.internal.push((schemas, Box::new(move |raw, schemas| raw.lend(&topic, schemas, |_, _| Ok(())))));
     }
 }
 

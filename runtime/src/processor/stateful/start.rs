@@ -18,7 +18,7 @@ use crate::eventsourcing::gateway::{CommandGateway, CommandTopic};
 use crate::eventsourcing::routes as command_routes;
 use crate::eventsourcing::routes::CommandServer;
 use crate::processor::Processor;
-use crate::processor::stateful::rollout::{Embedded, RolloutSteps};
+use crate::processor::stateful::rollout::{Embedded, RolloutSteps, await_instances};
 use crate::record::time::EventTimeLimit;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed, memory_limit};
@@ -100,7 +100,7 @@ impl Processor {
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
-        R::before_start(&self, service).await;
+        let stopped_instances = R::before_start(&self, service).await;
         let Self { mut application, streams, .. } = self;
         if let Some((producer, recovery)) = producer.as_ref().zip(recovery.as_ref()) {
             formats.start(producer, recovery);
@@ -140,6 +140,7 @@ impl Processor {
         let snapshots = service.settings().state_dir().map(|path| Arc::new(Snapshots::of(path.to_owned())));
         let mut changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
         changelogs.directory = directory;
+        changelogs.held_until = await_instances(stopped_instances, application.group, service)?;
         let changelogs =
             if streams.has_standby { changelogs.with_standby(service.shutdown().clone()) } else { changelogs };
         let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));

@@ -3,7 +3,7 @@
 //! The record is in partition 0 of each migrated changelog, and lists the digests of the flows that had stopped at the
 //! savepoint.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rdkafka::error::KafkaResult;
 
@@ -16,9 +16,16 @@ const KEY: &[u8] = b"\xff\xfftopology-offsets-replaced1";
 impl Recovery {
     /// Whether the last migration of any changelog has replaced the flow with this digest. Blocks.
     pub(crate) fn is_replaced(&self, flow: u32) -> KafkaResult<bool> {
+        Ok(self.first_partition_values(KEY)?.values().any(|value| lists(value, flow)))
+    }
+
+    /// The value of a key with the prefix of checkpoints, in each changelog whose partition 0 has one. Blocks.
+    pub(crate) fn first_partition_values(&self, key: &[u8]) -> KafkaResult<BTreeMap<&'static str, Vec<u8>>> {
         let scan = self.read_some(&self.layout.changelogs, |_| false)?;
-        let mut values = self.layout.changelogs.iter().flat_map(|changelog| scan.values(changelog, KEY));
-        Ok(values.any(|value| lists(value, flow)))
+        let value = |changelog: &&'static str| {
+            Some((*changelog, scan.values(changelog, key).find(|it| !it.is_empty())?.to_vec()))
+        };
+        Ok(self.layout.changelogs.iter().filter_map(value).collect())
     }
 }
 

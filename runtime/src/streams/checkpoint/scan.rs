@@ -2,25 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-use std::thread;
-use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::error::KafkaResult;
 
 use super::format::{InputOffset, OffsetCheckpoint, READ_KEY, ReadPartitions, is_announcement, is_reserved};
 use super::placement::{self, Placement};
-use crate::client::read_watch::ReadWatch;
+use crate::client::range_read::{self, Next, OffsetRange, RangeRecord};
 use crate::service::Shutdown;
-use crate::streams::admin_io::{Consumer as _, Fetched, PartitionQueue, QuietContext};
+use crate::streams::admin_io::QuietContext;
 use crate::streams::state::evolution::is_schema_key;
 use crate::streams::watermark;
 
 /// How many partitions are read at a time. Each prefetches several megabytes.
 const MAX_CONCURRENT_PARTITIONS: usize = 8;
-const BATCH_SIZE: usize = 1000;
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 type ChangelogPartition = (&'static str, i32);
 
@@ -122,54 +117,31 @@ impl Scan {
         shutdown: &Shutdown,
     ) -> KafkaResult<()> {
         let client = Arc::new(QuietContext::consumer(config)?);
-        let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
-        for &(tp @ (topic, partition), end) in ends {
-            let from = self.next.get(&tp).map_or(Offset::Beginning, |next| Offset::Offset(*next));
-            assigned.add_partition_offset(topic, partition, from)?;
-            let queue = PartitionQueue::open(&client, topic, partition);
-            let queue = queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
-            unread.push((tp, end, queue, ReadWatch::default()));
-        }
-        client.assign(&assigned)?;
-        while !unread.is_empty() {
-            if shutdown.is_set() {
-                return Err(KafkaError::Canceled);
-            }
-            client.poll(Duration::ZERO);
-            let mut taken = 0;
-            for (tp, end, queue, watch) in &mut unread {
-                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*tp));
-                for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                    next = next.max(self.add(*tp, fetched)?);
-                }
-                self.next.insert(*tp, next);
-                watch.observe(tp.0, tp.1, next..*end);
-                taken += batch.len();
-            }
-            unread.retain(|(tp, end, ..)| self.next(*tp) < *end);
-            if taken == 0 {
-                thread::sleep(POLL_INTERVAL);
-            }
-        }
-        Ok(())
+        let range = |&(tp @ (topic, partition), end): &(ChangelogPartition, i64)| OffsetRange {
+            topic,
+            partition,
+            next: self.next.get(&tp).copied(),
+            end: Some(end),
+        };
+        let mut ranges: Vec<_> = ends.iter().map(range).collect();
+        let add = |index: usize, record: KafkaResult<RangeRecord<'_>>| {
+            self.add(ends[index].0, &record?);
+            Ok(Next::Continue)
+        };
+        let outcome = range_read::read(&client, &mut ranges, || shutdown.is_set(), add);
+        self.next.extend(ends.iter().zip(ranges).filter_map(|((tp, _), range)| Some((*tp, range.next?))));
+        outcome
     }
 
-    /// Applies a fetched record or end-of-partition event. Returns the next offset to read.
-    fn add(&mut self, tp: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
-        match fetched.error() {
-            Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),
-            Some(code) => return Err(KafkaError::MessageConsumption(code)),
-            None => {}
-        }
-        let key = fetched.key().unwrap_or_default();
+    fn add(&mut self, tp: ChangelogPartition, record: &RangeRecord<'_>) {
+        let key = record.key.unwrap_or_default();
         if key == placement::KEY {
-            self.placements.extend(fetched.value().and_then(|value| Some((tp, Placement::read(value)?))));
+            self.placements.extend(record.value.and_then(|value| Some((tp, Placement::read(value)?))));
         } else if is_reserved(key) {
-            self.checkpoints.insert((tp, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
+            self.checkpoints.insert((tp, key.to_vec()), record.value.unwrap_or_default().to_vec());
         } else if key != watermark::checkpoint::KEY && !is_schema_key(key) {
             self.with_state.insert(tp.1);
         }
-        Ok(fetched.offset() + 1)
     }
 }
 

@@ -254,26 +254,64 @@ impl<P: PartialFunctions> Combinable for Partial<P> {
     }
 }
 
+/// A partial aggregate of version 2 or 3, as far as it can be decoded without the types of its functions.
+pub(crate) struct Envelope<'b> {
+    pub(crate) stage: u32,
+    ids: &'b [[u8; 4]],
+    records: i64,
+    first: Option<i64>,
+    /// The encoded accumulators.
+    pub(crate) functions: &'b [u8],
+}
+
+impl<'b> Envelope<'b> {
+    #[inline]
+    pub(crate) fn read(bytes: &'b [u8]) -> Option<Self> {
+        let (&[version @ (2 | 3), stage @ ..], rest) = bytes.strip_prefix(&MARK)?.split_first_chunk::<5>()? else {
+            return None;
+        };
+        let mut cursor = Cursor::new(rest);
+        let count = usize::try_from(cursor.long().ok()?).ok()?;
+        let (ids, body) = cursor.rest().split_at_checked(count.checked_mul(size_of::<u32>())?)?;
+        let mut cursor = Cursor::new(body);
+        let (records, first) = (cursor.long().ok()?, (version == 3).then(|| cursor.long()).transpose().ok()?);
+        Some(Self {
+            stage: u32::from_be_bytes(stage),
+            ids: ids.as_chunks().0,
+            records,
+            first,
+            functions: cursor.rest(),
+        })
+    }
+
+    /// The id of each function, in the order of the accumulators.
+    #[inline]
+    pub(crate) fn ids(&self) -> impl Iterator<Item = u32> {
+        self.ids.iter().copied().map(u32::from_be_bytes)
+    }
+
+    /// The same records without any accumulator.
+    #[inline]
+    pub(crate) fn empty<P: PartialFunctions>(&self) -> Partial<P> {
+        Partial { records: self.records, first: self.first, functions: P::default() }
+    }
+}
+
 /// Decodes a partial aggregate of version 2 or 3; `None` unless the bytes are one with the functions of `P`, in any order.
 pub(crate) fn read<P: PartialFunctions>(bytes: &[u8]) -> Option<Partial<P>> {
-    let has_first = bytes.get(MARK.len()) == Some(&3);
-    let mut cursor = read_head(if has_first { 3 } else { 2 }, P::STAGE, bytes)?;
-    let count = usize::try_from(cursor.long().ok()?).ok().filter(|count| *count == P::FUNCTIONS.len())?;
-    let (ids, body) = cursor.rest().split_at_checked(count * size_of::<u32>())?;
-    let ids = ids.as_chunks().0.iter().copied().map(u32::from_be_bytes);
-    let is_in_order = ids.clone().eq(P::FUNCTIONS.iter().map(|own| own[0]));
-    let positions = if is_in_order { Vec::new() } else { positions(ids, P::FUNCTIONS)? };
-    let mut cursor = Cursor::new(body);
-    let (records, first) = (cursor.long().ok()?, has_first.then(|| cursor.long()).transpose().ok()?);
-    let mut partial = Partial { records, first, functions: P::default() };
-    for index in 0..count {
+    let envelope = Envelope::read(bytes).filter(|it| it.stage == P::STAGE && it.ids.len() == P::FUNCTIONS.len())?;
+    let is_in_order = envelope.ids().eq(P::FUNCTIONS.iter().map(|own| own[0]));
+    let positions = if is_in_order { Vec::new() } else { positions(envelope.ids(), P::FUNCTIONS)? };
+    let mut cursor = Cursor::new(envelope.functions);
+    let mut partial = envelope.empty::<P>();
+    for index in 0..P::FUNCTIONS.len() {
         partial.functions.decode_function(positions.get(index).copied().unwrap_or(index), &mut cursor).ok()?;
     }
     cursor.finish().is_ok().then_some(partial)
 }
 
 /// The position of each id among `functions`, if each has one of its own. A field's name takes precedence over an alias.
-fn positions(ids: impl Iterator<Item = u32>, functions: &[&[u32]]) -> Option<Vec<usize>> {
+pub(crate) fn positions(ids: impl Iterator<Item = u32>, functions: &[&[u32]]) -> Option<Vec<usize>> {
     let mut positions = Vec::new();
     for id in ids {
         let named = functions.iter().position(|own| own[0] == id);

@@ -5,15 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::topic_partition_list::Offset;
 use tokio::task::spawn_blocking;
 
 use super::extents;
 use super::store::ChangeSink;
 use crate::client::prefetch::Prefetch;
-use crate::client::standalone::{QuietContext, StandaloneConsumer, with_small_fetches};
+use crate::client::standalone::{QuietContext, StandaloneConsumer, assign_queues, with_small_fetches};
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::join_blocking;
 
@@ -83,17 +82,11 @@ impl ChangelogSource for KafkaChangelogs {
         let config = self.config.clone();
         Box::pin(join_blocking(spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
-            let (mut all, mut opened) = (TopicPartitionList::new(), Vec::<Box<dyn ChangelogStream>>::new());
-            let prefetch = Prefetch::within(&config);
-            for (topic, next) in from {
-                all.add_partition_offset(topic, partition, Offset::Offset(next))?;
-                let queue = PartitionQueue::open(&client, topic, partition)
-                    .ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
-                prefetch.add(&queue);
-                opened.push(Box::new(FetchedChangelog { client: Arc::clone(&client), topic, queue }));
-            }
-            client.assign(&all)?;
-            Ok(opened)
+            let starts = from.iter().map(|&(topic, next)| (topic, partition, Offset::Offset(next)));
+            let queues = assign_queues(&client, starts, Some(&Prefetch::within(&config)))?;
+            let stream =
+                |(queue, (topic, _))| Box::new(FetchedChangelog { client: Arc::clone(&client), topic, queue }) as _;
+            Ok(queues.into_iter().zip(from).map(stream).collect())
         })))
     }
 }

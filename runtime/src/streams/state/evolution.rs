@@ -13,6 +13,7 @@
 //! * [`conversion`]: rewrites the rows inside one value.
 //! * [`order`]: reorders the functions of an accumulator between manifest order and changelog order.
 //! * [`migration`]: adds and drops the functions of an accumulator. [`shape`] finds their boundaries.
+//! * [`partials`]: does the same for the partial aggregates that were in flight during a migration.
 //! * [`splice`]: combines the functions of two accumulators.
 
 mod conversion;
@@ -20,6 +21,7 @@ mod declaration;
 mod function;
 mod migration;
 mod order;
+pub(crate) mod partials;
 mod shape;
 mod splice;
 

@@ -15,11 +15,13 @@ use topology_codec::internal::migration::{closed_until, earlier_windows, remedy,
 pub(crate) use topology_codec::state_identity::KEY;
 use topology_codec::state_identity::{FunctionIndex, IncompatibleEdit, SettingValue, StateIdentity};
 
+use super::evolution::partials::{PartialConversion, PartialLayout, PartialType};
 use super::evolution::{SchemaCatalog, is_schema_key};
 use super::store::{ChangeSink, IncompatibleState};
 use crate::engine::flow_settings::FlowSettings;
 use crate::schema::prefix;
 use crate::service::ServiceError;
+use crate::streams::operator::partial_aggregate::PartialFunctions;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// The key of a record in local files whose accumulators are not in changelog order. Earlier releases cannot read this
@@ -43,6 +45,9 @@ pub struct StoreIdentity {
     declared: StateIdentity,
     files: Vec<(&'static str, &'static str)>,
     settings: Vec<(&'static str, ReadSetting)>,
+    pub(crate) partials: Option<PartialType>,
+    /// The topics in which it gets partial aggregates.
+    pub(crate) partial_topics: Vec<&'static str>,
 }
 
 type ReadSetting = fn() -> String;
@@ -75,7 +80,15 @@ impl StoreIdentity {
     /// If `json` is not an identity in that format.
     pub fn new(changelog: &'static str, json: &'static str) -> Self {
         let declared = serde_json::from_str(json).expect("`topology generate` has written the identity of a store");
-        Self { changelog: prefix::topic(changelog), declared, files: Vec::new(), settings: Vec::new() }
+        let changelog = prefix::topic(changelog);
+        Self {
+            changelog,
+            declared,
+            files: Vec::new(),
+            settings: Vec::new(),
+            partials: None,
+            partial_topics: Vec::new(),
+        }
     }
 
     /// Adds the `functions` source file, or a file that it includes.
@@ -90,6 +103,14 @@ impl StoreIdentity {
     pub fn with_setting(mut self, name: &'static str, read: fn() -> String) -> Self {
         self.settings.push((name, read));
         self
+    }
+
+    /// Declares the partial aggregates that the store merges, so that a migration can convert those of an earlier flow.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_partials<P: PartialFunctions>(self, topics: &[&'static str]) -> Self {
+        let partial_topics = topics.iter().map(|topic| prefix::topic(topic)).collect();
+        Self { partials: Some(PartialType::of::<P>()), partial_topics, ..self }
     }
 
     /// The identity with the functions of this build, and the settings of this process.
@@ -212,6 +233,15 @@ impl Checkpointed {
             store.set_earlier_windows(&identity.map(earlier_windows).unwrap_or_default());
         });
         Ok(())
+    }
+
+    /// The conversions of the partial aggregates that were in flight during the last migration of each store.
+    pub(crate) fn partial_conversions(&self) -> Vec<PartialConversion> {
+        let stores = self.identities.iter().flatten().filter_map(|one| one.adopted.as_ref().zip(one.own.partials));
+        let of_store = |(identity, own)| {
+            PartialLayout::recorded(identity).into_iter().filter_map(move |layout| PartialConversion::new(layout, own))
+        };
+        stores.flat_map(of_store).collect()
     }
 
     /// Replaces the error of a restore that found the values of another flow, if their identity shows the cause.
@@ -339,7 +369,7 @@ pub(crate) fn migration_error(
             migration.stage
         ),
         help: format!(
-            "run `topology migrate {service}` with this version, or stop all instances and run this binary with the arguments \
+            "run `topology migrate {service}` with this version, or run this binary with the arguments \
              `admin migrate`; or roll back to the flow that wrote `{changelog}`"
         ),
     })

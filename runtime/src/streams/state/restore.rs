@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
@@ -67,6 +67,8 @@ pub(crate) struct ClusterChangelogs {
     /// The shutdown signal of the service, if it maintains standby replicas.
     pub(crate) has_standby: Option<Shutdown>,
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
+    /// Restores wait until its sender is dropped. The service is ready meanwhile, so that a rollout starts more instances.
+    pub(crate) held_until: Option<watch::Receiver<()>>,
     lookup: SharedLookup,
     permits: Semaphore,
     readiness: Arc<Readiness>,
@@ -93,6 +95,7 @@ impl ClusterChangelogs {
             directory: None,
             has_standby: None,
             guard: None,
+            held_until: None,
             lookup: SharedLookup::default(),
             permits,
             readiness,
@@ -115,7 +118,9 @@ impl ClusterChangelogs {
     }
 
     fn report_waiting(&self) {
-        self.readiness.set_waiting(Need::State, "restoring state from the changelogs");
+        if self.held_until.as_ref().is_none_or(|hold| hold.has_changed().is_err()) {
+            self.readiness.set_waiting(Need::State, "restoring state from the changelogs");
+        }
     }
 }
 
@@ -162,6 +167,12 @@ pub(crate) async fn restore(
         }
         Changelogs::Cluster(cluster) => cluster,
     };
+    if let Some(mut hold) = cluster.held_until.clone() {
+        tokio::select! {
+            _ = hold.changed() => cluster.report_waiting(),
+            () = partition_state.halted() => return Ok(Restored::default()),
+        }
+    }
     let mut topics = Vec::new();
     state.each(&mut |topic, _| topics.push(topic));
     let extents = tokio::select! {

@@ -92,6 +92,7 @@ impl Lifecycle for StreamTask {
             task_state.checkpoint = TaskCheckpoint::verify(&mut task_state.stores, logs, guard, repair)?;
             if !partition_state.is_halted() {
                 task_state.stores.verify_identities(repair.service, self.resources.engine.settings())?;
+                task_state.partial_conversions = task_state.stores.partial_conversions();
             }
             let clients = cluster.guard.clone().zip(self.resources.engine.producer.clone());
             task_state.router = clients

@@ -6,23 +6,19 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 
+use crate::client::range_read::{self, Next, OffsetRange, RangeRecord};
 use crate::client::standalone::QuietContext;
-use crate::engine::RawRecord;
 use crate::engine::partition_state::PartitionState;
-use crate::librdkafka::PartitionQueue;
 use crate::record::headers::VERSION;
 use crate::service::ServiceError;
 use crate::streams::erased::AnyState;
 use crate::streams::operator::global_table::follow::join_blocking;
 use crate::streams::state::restore::{ClusterChangelogs, REQUEST_TIMEOUT};
 
-const BATCH_SIZE: usize = 100;
 /// Limits the concurrent checks, because each has its own client.
 static CHECKS: Semaphore = Semaphore::const_new(8);
 
@@ -48,7 +44,7 @@ pub(super) async fn check(
         Ok(true) if !partition_state.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
         Ok(_) => {}
         Err(error) => {
-            tracing::debug!(topic = events, partition, "cannot check whether the partition has events: {error}")
+            tracing::info!(topic = events, partition, "cannot check whether the partition has events: {error}")
         }
     }
     Ok(())
@@ -57,28 +53,12 @@ pub(super) async fn check(
 /// Whether the partition has a committed event with a version header, which only aggregates write. Blocks.
 fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
     let client = Arc::new(QuietContext::consumer(config)?);
-    let (first, end) = client.fetch_watermarks(events, partition, REQUEST_TIMEOUT)?;
-    let Some(queue) = PartitionQueue::open(&client, events, partition).filter(|_| first < end) else {
-        return Ok(false);
+    let (started_at, mut is_found) = (Instant::now(), false);
+    let search = |_, event: KafkaResult<RangeRecord<'_>>| {
+        is_found = event?.headers.is_some_and(|headers| headers.iter().any(|(name, _)| name == VERSION.as_bytes()));
+        Ok(if is_found { Next::Stop } else { Next::Continue })
     };
-    let mut read = TopicPartitionList::new();
-    read.add_partition_offset(events, partition, Offset::Offset(first))?;
-    client.assign(&read)?;
-    let started_at = Instant::now();
-    while started_at.elapsed() < REQUEST_TIMEOUT {
-        let batch = queue.take(BATCH_SIZE);
-        for event in (0..batch.len()).filter_map(|index| batch.get(index)) {
-            // The end of the partition, or a missing ACL.
-            if event.error().is_some() {
-                return Ok(false);
-            }
-            if RawRecord::fetched(event).decoded_headers().get(VERSION).is_some() {
-                return Ok(true);
-            }
-        }
-        if batch.len() == 0 {
-            client.poll(REQUEST_TIMEOUT / 1000);
-        }
-    }
-    Ok(false)
+    let all = OffsetRange { topic: events, partition, next: None, end: None };
+    range_read::read(&client, &mut [all], || started_at.elapsed() > REQUEST_TIMEOUT, search)?;
+    Ok(is_found)
 }

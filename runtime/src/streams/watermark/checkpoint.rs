@@ -103,6 +103,11 @@ impl Checkpoint {
         Some(Marker::read(marker)?.stamp.watermark)
     }
 
+    /// Makes the task send its watermarks again.
+    pub(crate) fn without_markers(self) -> Self {
+        Self { markers: Vec::new(), ..self }
+    }
+
     /// Adapts the checkpoint for a task that starts at the end of its shuffles, as it does after a replay.
     pub(crate) fn without_offsets(mut self) -> Self {
         self.markers.clear();

@@ -26,7 +26,7 @@ impl Stall {
         declare(&self.folder, manifest);
         let log = self.run(&["up"]).expect_code(0).stderr;
         assert_contains(&log, &[output]);
-        assert!(!log.contains("Run `topology migrate"), "{log}");
+        assert!(!log.contains("To deploy it"), "{log}");
         if output.contains("topology replay") {
             self.run(&["replay", "charts", "--restart", "--yes"]).expect_code(0);
         }

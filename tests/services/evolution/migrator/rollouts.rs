@@ -19,13 +19,13 @@ use crate::admin::{self, Servers};
 use crate::fleet::SHORT_SESSION;
 use crate::process::Service;
 
-const SHOPS: [&str; 6] = ["ash", "beech", "cedar", "elm", "fir", "oak"];
-const AUTO_MIGRATE: (&str, &str) = ("TOPOLOGY_AUTO_MIGRATE", "on");
+pub(super) const SHOPS: [&str; 6] = ["ash", "beech", "cedar", "elm", "fir", "oak"];
+pub(super) const AUTO_MIGRATE: (&str, &str) = ("TOPOLOGY_AUTO_MIGRATE", "on");
 const REPARTITION: &str = "till-lifetime-shops-repartition";
 const MESSAGES: &str = "till-lifetime.savepoint";
 const CHANGELOG: &str = "till-lifetime-totals-changelog";
 const ABSENT: &str = "waiting outside the group";
-const RETIRED: &str = "has stopped processing";
+pub(super) const RETIRED: &str = "has stopped processing";
 const PAUSING: &str = "pausing the sources";
 const AUTHORIZER: [(&str, &str); 3] = [
     ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -60,7 +60,7 @@ fn start_migration(version: &Version, cluster: &dyn Servers) -> Service {
 }
 
 /// Sends sales of one cent during `work`, and returns its result with the number of sales of each shop.
-fn under_traffic<T>(cluster: &dyn Servers, work: impl FnOnce() -> T) -> (T, usize) {
+pub(super) fn under_traffic<T>(cluster: &dyn Servers, work: impl FnOnce() -> T) -> (T, usize) {
     let servers = cluster.servers();
     let (stop, stopped) = mpsc::channel::<()>();
     let traffic = thread::spawn(move || {
@@ -158,7 +158,7 @@ fn roll_out([old, new]: &[Version; 2], cluster: &dyn Servers) {
         let waiting = start(old, cluster, "a0", &[AUTO_MIGRATE]);
         waiting.wait_for("a migration has replaced this flow", 1);
         let lossy = start(&versions()[1], cluster, "c", &[AUTO_MIGRATE]);
-        lossy.wait_for("pass `--yes`", 1);
+        lossy.wait_for("`admin migrate --yes`", 1);
         lossy.stop();
         second.iter().for_each(Service::wait_ready);
         for instance in &second {

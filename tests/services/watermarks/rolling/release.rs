@@ -1,7 +1,7 @@
-//! Builds the processor `tally` with the runtime and the generated code of an earlier release.
+//! Builds a processor with the runtime and the generated code of an earlier release.
 //!
 //! The runtime comes from the Git history. Building the CLI of that release would take too long, so its generated code is in
-//! `tests/fixtures/released/0.2.0-beta/tally.tar.gz`. After a change to the flow of `tally`, run that CLI in a copy of the fixture in `target`:
+//! `tests/fixtures/released/RELEASE/PROCESSOR.tar.gz`. After a change to the flow of the processor, run that CLI in a copy of the fixture in `target`:
 //!
 //! ```text
 //! topology generate
@@ -16,20 +16,21 @@ use flate2::read::GzDecoder;
 use topology_tests::binary::{self, repository};
 use topology_tests::project::{self, FEATURES_PACKAGE, RuntimeFeatures};
 
-const COMMIT: &str = "81ac2068";
+const COMMITS: [(&str, &str); 2] = [("0.2.0-beta", "81ac2068"), ("0.3.0", "69491645")];
 
 /// Returns the path of the executable.
-pub(super) fn build() -> PathBuf {
+pub(crate) fn build(release: &str, processor: &str) -> PathBuf {
+    let (_, commit) = COMMITS.into_iter().find(|(name, _)| *name == release).expect("the release is listed");
     let _lock = project::build_lock();
-    let checkout = repository().join(format!("target/services-{COMMIT}"));
+    let checkout = repository().join(format!("target/services-{commit}"));
     if checkout.exists() {
         fs::remove_dir_all(&checkout).expect("an old copy can be removed");
     }
-    extract_runtime(&checkout);
+    extract_runtime(commit, &checkout);
 
     // At this depth, the relative path in the generated code leads to the extracted runtime.
     let folder = checkout.join("target/watermarks");
-    let file = File::open(repository().join("tests/fixtures/released/0.2.0-beta/tally.tar.gz"));
+    let file = File::open(repository().join(format!("tests/fixtures/released/{release}/{processor}.tar.gz")));
     let mut generated = tar::Archive::new(GzDecoder::new(file.expect("the archive is in the repository")));
     // With the archived timestamps, Cargo would not notice a new archive.
     generated.set_preserve_mtime(false);
@@ -37,20 +38,20 @@ pub(super) fn build() -> PathBuf {
     project::share_dependencies(&folder, RuntimeFeatures::Own);
 
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--quiet", "--package", "tally", "--package", FEATURES_PACKAGE]).current_dir(&folder);
+    cargo.args(["build", "--quiet", "--package", processor, "--package", FEATURES_PACKAGE]).current_dir(&folder);
     cargo.env("CARGO_TARGET_DIR", folder.join("target")).env("CARGO_BUILD_BUILD_DIR", binary::target());
     let output = cargo.env("CARGO_INCREMENTAL", "0").output().expect("cargo starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    folder.join("target/debug/tally")
+    folder.join("target/debug").join(processor)
 }
 
 /// The extracted files have the modification time of the commit, so Cargo compiles them only once.
-fn extract_runtime(checkout: &Path) {
-    let git = Command::new("git").args(["archive", COMMIT, "runtime", "codec"]).current_dir(repository()).output();
+fn extract_runtime(commit: &str, checkout: &Path) {
+    let git = Command::new("git").args(["archive", commit, "runtime", "codec"]).current_dir(repository()).output();
     let output = git.expect("git starts");
     assert!(
         output.status.success(),
-        "this test builds the runtime of commit {COMMIT}, which is not in the Git history of this checkout; in a shallow \
+        "this test builds the runtime of commit {commit}, which is not in the Git history of this checkout; in a shallow \
          clone, run `git fetch --unshallow`\n{}",
         String::from_utf8_lossy(&output.stderr)
     );

@@ -106,7 +106,7 @@ impl PathMigration<'_> {
 
     fn stop_group(&self, name: &str, group: &Group, observer: &dyn Observer) -> Result<StoppedGroup, Failure> {
         let mut instances = self.instances(name)?;
-        let savepoint = match savepoint::reach(self.context, group.id(), observer) {
+        let savepoint = match savepoint::reach(self.context, group.id(), savepoint::Drain::Required, observer) {
             Err(failure) if self.is_forced && !failure.is_interrupt() => Savepoint::default(),
             reached => reached?,
         };

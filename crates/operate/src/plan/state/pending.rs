@@ -6,7 +6,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use codec::flow_record::{CHANGELOG_SUFFIX, Conflict, Continuation, FlowRecord, History, Refusal, TopicGraph};
 use codec::internal::dropped::DroppedStages;
-use codec::internal::migration::Migration;
 use codec::offset_metadata::PendingResults;
 use provision::Connection;
 use provision::internal::{Observed, store_changed};
@@ -224,9 +223,7 @@ fn unchecked_notice(flow: &FlowRecord, input: &str, (store, changelog): (&str, &
 
 fn dropped_notices(dropped: &DroppedStages, (service, processor): (&Service, &ir::Processor)) -> Vec<Notice> {
     let notices = dropped.0.iter().map(|(stage, lines)| {
-        let verbs = StoreChange::dropped_lines(stage, lines.clone(), processor);
-        let change = StoreChange { verbs, migration: Some(Migration::default()), needs_savepoint: true };
-        store_changed(service.name.as_str(), stage, change)
+        store_changed(service.name.as_str(), stage, StoreChange::dropping(stage, lines.clone(), processor))
     });
     notices.collect()
 }

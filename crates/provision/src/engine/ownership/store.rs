@@ -19,6 +19,7 @@ use crate::resource::Claimed;
 use crate::resource::ownership::baseline::Baselines;
 use crate::resource::ownership::external::{ExternalUse, ExternalUses};
 use crate::resource::ownership::history::AppliedHistories;
+use crate::resource::ownership::wanted_flows::WantedDigests;
 use crate::resource::ownership::{Claim, ClaimLog, ClaimRecord, Claims};
 use crate::resource::state::Recorded;
 
@@ -57,6 +58,7 @@ impl Cluster {
             Ok(()) => {
                 recorded.baselines = std::mem::take(&mut table.baselines);
                 recorded.histories = std::mem::take(&mut table.histories);
+                recorded.wanted_flows = std::mem::take(&mut table.wanted_flows);
                 Ok(table.into_claims(manifest, recorded))
             }
             Err(error) if is_unauthorized(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
@@ -93,6 +95,7 @@ struct ClaimTable {
     external: BTreeMap<Vec<u8>, ExternalUse>,
     baselines: Baselines,
     histories: AppliedHistories,
+    wanted_flows: WantedDigests,
     runs: BTreeMap<Key, StoredRecord>,
     /// Whether the steps of each run are stored until its end is read.
     stores_steps: bool,
@@ -101,7 +104,10 @@ struct ClaimTable {
 impl ClaimTable {
     pub(crate) fn add(&mut self, record: &LogRecord<'_>) {
         let Some(key) = record.key() else { return };
-        if self.baselines.ingest(key, record.value()) || self.histories.ingest(key, record.value()) {
+        if self.baselines.ingest(key, record.value())
+            || self.histories.ingest(key, record.value())
+            || self.wanted_flows.ingest(key, record.value())
+        {
             return;
         }
         if let Ok(run_key) = serde_json::from_slice(key) {

@@ -23,6 +23,9 @@ pub fn store_changed(processor: &str, stage: &str, change: StoreChange) -> Notic
         processor: processor.to_owned(),
         stage: stage.to_owned(),
         needs_migration: change.needs_migration(),
+        migrates_in_rollout: change.migrates_in_rollout(),
+        deleted_values: change.deleted_values(),
+        drops_stage: change.drops_stage,
         verbs: change.verbs,
         needs_savepoint: change.needs_savepoint,
     }

@@ -155,14 +155,14 @@ impl Display for Notice {
         Notice::StoreChanged { processor, stage, verbs, needs_savepoint: false, .. } => {
             format!("Stage `{stage}` of processor {processor} continues with its existing state:\n    {}", verbs.join("\n    "))
         }
-        Notice::StoreChanged { processor, stage, verbs, needs_migration, .. } => format!(
-            "Stage `{stage}` of processor {processor} needs a {}:\n    {}\n    Run `topology migrate {processor}` before the new \
-             version starts. On a local cluster, `topology up` does that",
+        Notice::StoreChanged { processor, stage, verbs, needs_migration, migrates_in_rollout, deleted_values, .. } => format!(
+            "Stage `{stage}` of processor {processor} needs a {}:\n    {}\n    To deploy it, {}",
             if *needs_migration { "migration" } else { "savepoint" },
-            verbs.join("\n    ")
+            verbs.join("\n    "),
+            codec::internal::wanted_flow::deployment_steps(processor, migrates_in_rollout.then_some(deleted_values))
         ),
         Notice::PathChanged { processors, effects, .. } => format!(
-            "The new path through {} needs a migration:\n    {}\n    Run `topology migrate` before the new versions start",
+            "The new path through {} needs a migration:\n    {}\n    To deploy it, run `topology migrate` before the new versions start",
             processors.join(", "),
             effects.join("\n    ")
         ),

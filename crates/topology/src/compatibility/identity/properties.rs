@@ -3,7 +3,9 @@
 //! Changelogs record each detail under its description, so neither the descriptions nor the values may ever change.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
+use codec::internal::description::{self, StoreKind, WindowKind, Windows};
 use codec::state_identity::{
     DependencyKind, EMPTY_GROUPS, Properties, Reachable, digest, is_settings, references, tokens,
 };
@@ -25,31 +27,29 @@ use crate::internal::rust::record;
 pub(super) fn of_store(topology: &Topology, processor: &Processor, id: StageId) -> Properties {
     let (stage, mut values) = (processor.stage(id), stored_values(processor, processor.stage(id)));
     let kind = match &stage.operation {
-        Operation::Table { history: Some(_), .. } => "versioned table",
-        Operation::Table { .. } => "table",
-        Operation::Suppress { .. } if processor.windows_before(stage).is_some() => "windowed suppress",
-        operation if operation.refers() => "foreign-key join",
-        operation => operation.word(),
+        Operation::Table { history: Some(_), .. } => StoreKind::VersionedTable,
+        Operation::Table { .. } => StoreKind::Table,
+        Operation::Suppress { .. } if processor.windows_before(stage).is_some() => StoreKind::WindowedSuppress,
+        Operation::Dedupe { .. } => StoreKind::Dedupe,
+        operation if operation.refers() => StoreKind::ForeignKeyJoin,
+        operation => StoreKind::Other(operation.word()),
     };
     let types: Vec<&str> = values.iter().map(|value| value.primitive_name().unwrap_or("schema")).collect();
-    let mut properties = Properties::from([
-        ("its operation".to_owned(), [&[kind], &types[..]].concat().join(" ")),
-        ("its key type".to_owned(), described_key(topology, stage.key)),
-    ]);
+    let mut properties = description::of_store(kind, &types, described_key(topology, stage.key));
     if let Operation::Aggregate(aggregate) = &stage.operation {
-        let window = aggregate.window.as_ref().map(|window| {
-            let shape = match window.shape {
-                WindowShape::Regular { size, every } => format!("{} every {}", size.as_millis(), every.as_millis()),
-                WindowShape::Sliding(size) => format!("sliding {}", size.as_millis()),
-                WindowShape::Session(gap) => format!("session {}", gap.as_millis()),
+        let millis = |length: Duration| i64::try_from(length.as_millis()).unwrap_or(i64::MAX);
+        let windows = aggregate.window.as_ref().map(|window| {
+            let kind = match window.shape {
+                WindowShape::Regular { size, every } => {
+                    WindowKind::Regular { size: millis(size), every: millis(every) }
+                }
+                WindowShape::Sliding(size) => WindowKind::Sliding(millis(size)),
+                WindowShape::Session(gap) => WindowKind::Session(millis(gap)),
             };
             let zone = window.time_zone.as_ref().map_or("", |zone| zone.name());
-            format!("{shape} + {} {zone}", window.offset.as_millis())
+            (Windows { kind, offset: millis(window.offset), zone }, window.emit == Emit::Final)
         });
-        properties.insert("its window".to_owned(), window.unwrap_or_default());
-        properties.extend(
-            aggregate.window.as_ref().map(|window| ("its `emit`".to_owned(), (window.emit == Emit::Final).to_string())),
-        );
+        properties.extend(description::of_aggregation(windows));
         // If groups can become empty, the encoded accumulator can end with a row count.
         let can_become_empty = processor.groups_can_become_empty(id, &processor.changelog_modes());
         properties.insert(EMPTY_GROUPS.to_owned(), can_become_empty.to_string());

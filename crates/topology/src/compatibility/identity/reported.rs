@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, record};
+use codec::internal::reported::{LATE_RECORDS, PARTIALS, UPSTREAM, UPSTREAM_CODE, record};
 use codec::state_identity::{DependencyKind, digest, tokens};
 use schema::avro::{NamedKind, Type};
 
@@ -35,7 +35,7 @@ impl Analysis<'_> {
             {
                 let mut details = self.number_types(aggregate);
                 details.extend(
-                    self.needs_late_records(*id, aggregate).map(|it| ("late records".to_owned(), it.to_string())),
+                    self.needs_late_records(*id, aggregate).map(|it| (LATE_RECORDS.to_owned(), it.to_string())),
                 );
                 record(identity, PARTIALS, details);
             }

@@ -123,9 +123,10 @@ impl stream::State for CountsState {
     fn identities() -> Vec<stream::StoreIdentity> {
         Vec::from([
             stream::StoreIdentity::new(
-                "shop-report-counts-changelog",
-                r#"{"stage":"counts","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-word`":"string","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink note-words",""]]},"partial aggregates":{"kind":"topic","stage":"","digests":[""]},"sink note-words":{"kind":"deletions","stage":"count","digests":["799a1addb1e04dae"],"steps":[["counts","799a1addb1e04dae"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["words","632556b6622a64f7"],["by-word","447fdecb5f43405f"]]}}}"#,
-            ),
+                    "shop-report-counts-changelog",
+                    r#"{"stage":"counts","properties":{"its key type":"String","its operation":"aggregate","its window":"","the value type in the repartition topic of `by-word`":"string","whether its groups can become empty":"false"},"fields":[{"name":"","format":"090864a6523cf7fa","arguments":"d71cdf8edb44f106"}],"dependencies":{"derivable":{"kind":"topic","stage":"","digests":[""],"steps":[["sink note-words",""]]},"partial aggregates":{"kind":"topic","stage":"","digests":[""]},"sink note-words":{"kind":"deletions","stage":"count","digests":["799a1addb1e04dae"],"steps":[["counts","799a1addb1e04dae"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["words","632556b6622a64f7"],["by-word","447fdecb5f43405f"]]}}}"#,
+                )
+                .with_partials::<CountsPartial>(&["shop-report-by-word-repartition"]),
         ])
     }
 

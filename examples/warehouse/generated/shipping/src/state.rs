@@ -131,9 +131,12 @@ impl stream::State for LoadsState {
     fn identities() -> Vec<stream::StoreIdentity> {
         Vec::from([
             stream::StoreIdentity::new(
-                "warehouse-shipping-loads-changelog",
-                r#"{"stage":"loads","properties":{"its `emit`":"true","its key type":"String","its operation":"aggregate","its window":"10000 every 10000 + 0 ","the value type in the repartition topic of `by-town`":"schema","whether its groups can become empty":"false"},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"c770fc8e84d94e76"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""],"steps":[["late records","false"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["deliveries","8e0f3356dc7830cb"],["by-town","510dcba5395e20c9"]]}}}"#,
-            ),
+                    "warehouse-shipping-loads-changelog",
+                    r#"{"stage":"loads","properties":{"its `emit`":"true","its key type":"String","its operation":"aggregate","its window":"10000 every 10000 + 0 ","the value type in the repartition topic of `by-town`":"schema","whether its groups can become empty":"false"},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"c770fc8e84d94e76"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""],"steps":[["late records","false"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["deliveries","8e0f3356dc7830cb"],["by-town","510dcba5395e20c9"]]}}}"#,
+                )
+                .with_partials::<
+                    LoadsPartial,
+                >(&["warehouse-shipping-by-town-repartition"]),
             stream::StoreIdentity::new(
                 "warehouse-shipping-days-changelog",
                 r#"{"stage":"days","properties":{"its `emit`":"false","its key type":"String","its operation":"aggregate","its window":"86400000 every 86400000 + 0 ","the value type in the repartition topic of `by-town`":"schema","whether its groups can become empty":"false"},"fields":[{"name":"","format":"54c50db80abf84f1","arguments":"29caa221f5ad890d"}],"dependencies":{"upstream stages":{"kind":"topic","stage":"","digests":[""]}}}"#,

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use topology_codec::flow_record;
+use topology_codec::internal::wanted_flow;
 
 use super::{PartitionMigration, RecordSink, each_entry};
+use crate::admin::migrate::survey::INSTANCES_KEY;
 use crate::admin::migrate::transaction::Size;
 use crate::engine::RawRecord;
 use crate::librdkafka::TopicId;
@@ -13,6 +15,9 @@ use crate::streams::state::elements::ElementStore;
 use crate::streams::state::identity::describes_values;
 use crate::streams::state::rewrite_start;
 use crate::streams::state::store::RESERVED_PREFIX;
+
+/// No restore reads these keys, and `apply` may change the wanted flow during the migration.
+const NOT_REPEATED: [&[u8]; 3] = [rewrite_start::KEY, wanted_flow::KEY, INSTANCES_KEY];
 
 /// What a rewrite needs to know about a changelog partition, apart from its entries.
 #[derive(Default)]
@@ -30,7 +35,7 @@ impl LogSummary {
         let key = raw.key.unwrap_or_default();
         if !key.starts_with(RESERVED_PREFIX) || ElementStore::owns(key) {
             self.size.add(key, raw.value.unwrap_or_default());
-        } else if !describes_values(key) && key != rewrite_start::KEY {
+        } else if !describes_values(key) && !NOT_REPEATED.contains(&key) {
             self.reserved.remove(key);
             self.reserved.extend(raw.value.map(|value| (key.to_vec(), (value.to_vec(), raw.timestamp))));
         }

@@ -23,8 +23,9 @@ pub(in crate::admin::migrate) fn add_unused(outdated: &mut Vec<PartitionMigratio
 
 /// Tells each partition the latest time in its whole store. The partitions must have been read.
 pub(in crate::admin::migrate) fn share_boundaries(partitions: &mut [PartitionMigration]) {
-    let latest =
-        |one: &PartitionMigration| (one.store.changelog, one.content.stream_time.max(one.content.checkpoint.watermark));
+    let latest = |one: &PartitionMigration| {
+        (one.store.changelog, one.content.stream_time.max(one.content.checkpoint.watermark).max(one.latest_in_flight))
+    };
     let times: Vec<_> = partitions.iter().map(latest).collect();
     for PartitionMigration { store, migration, .. } in partitions {
         let Some(window) = &mut migration.window else { continue };

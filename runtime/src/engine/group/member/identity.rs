@@ -13,16 +13,21 @@ use crate::librdkafka::GroupMetadata;
 use crate::service::group_protocol::GroupProtocol;
 
 impl Member {
-    /// The metadata with which the offsets of the assigned partitions may be committed.
+    /// The metadata with which the offsets of the assigned partitions may be committed. Can block after a rebalance.
     pub(in crate::engine::group) fn group_metadata(&self, client: &Client) -> Option<GroupMetadata> {
+        let metadata = self.owner_metadata(client)?;
+        self.balance.get().is_none_or(|balance| balance.may_commit(client, &metadata.member())).then_some(metadata)
+    }
+
+    fn owner_metadata(&self, client: &Client) -> Option<GroupMetadata> {
         let metadata = GroupMetadata::of(client)?;
         let is_owner = self.protocol == GroupProtocol::Consumer || *self.assigned_to() == Some(metadata.member_id());
         is_owner.then_some(metadata)
     }
 
     /// Whether the assigned partitions may already have had another owner.
-    pub(super) fn is_assignment_lost(&self, client: &Client) -> bool {
-        client.assignment_lost() || (self.protocol == GroupProtocol::Classic && self.group_metadata(client).is_none())
+    pub(in crate::engine::group) fn is_assignment_lost(&self, client: &Client) -> bool {
+        client.assignment_lost() || (self.protocol == GroupProtocol::Classic && self.owner_metadata(client).is_none())
     }
 
     /// Begins an assignment. Partitions that were assigned to an earlier member id are revoked, and added to

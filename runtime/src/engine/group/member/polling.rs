@@ -9,11 +9,14 @@ use auth::kafka::Authenticated;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use tokio::sync::oneshot;
+use tokio::task::block_in_place;
 
 use super::{Client, Member, Membership, REQUEST_TIMEOUT};
 use crate::client::config;
 use crate::client::prefetch::Prefetch;
+use crate::client::standalone::StandaloneConsumer;
 use crate::engine::Route;
+use crate::engine::group::balance::{Balance, consumer_protocol};
 use crate::engine::group::co_partitioning::CoPartitioning;
 use crate::engine::group::fetch_watch::FetchWatch;
 use crate::engine::group::handle::GroupHandle;
@@ -21,6 +24,9 @@ use crate::engine::group::owner_watch::OwnerWatch;
 use crate::engine::group::purge::Purge;
 use crate::engine::group::recreated::RecreationWatch;
 use crate::engine::group::start;
+use crate::engine::policy::Assignor;
+use crate::librdkafka::GroupMetadata;
+use crate::service::group_protocol::GroupProtocol;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError, Shutdown};
 
@@ -71,6 +77,16 @@ pub(crate) async fn run(
     if transactions.is_some() {
         config.set("enable.auto.commit", "false");
     }
+    let protocol = GroupProtocol::of(service.settings());
+    let needs_balance = membership.hooks.checkpointer.is_some() && leading_topics.len() > 1;
+    let mut probe = None;
+    if needs_balance && protocol == GroupProtocol::Consumer {
+        while membership.hooks.savepoint.as_ref().is_some_and(|it| it.is_absent()) && !service.shutdown().is_set() {
+            service.pause(POLL_TIMEOUT).await;
+        }
+        let plain = config::client_config(service);
+        probe = block_in_place(|| consumer_protocol::prepare(&mut config, &plain, service.shutdown()));
+    }
     let prefetch = Prefetch::for_member(&mut config, service);
     let member = Member { co_partitioning, prefetch, ..Member::new(service, membership, routes) };
     let client = Arc::new(config.create_with_context::<_, Client>(member).map_err(ServiceError::client)?);
@@ -91,13 +107,19 @@ pub(crate) async fn run(
     };
     config::await_topics(service, topics.clone(), state).await?;
     start::position(service, &client, start, &sources).await?;
+    let member = client.context();
+    let is_cooperative = config.get(ASSIGNOR) == Some(Assignor::CooperativeSticky.as_str());
+    let balance = || Balance::of(&client, &leading_topics, &member.own_topics, config::client_config(service));
+    if let Some(balance) = (needs_balance && is_cooperative).then(|| block_in_place(balance)).flatten() {
+        member.balance.set(balance).ok();
+    }
     service.set_waiting_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
     let (shutdown, is_static) = (service.shutdown().clone(), config.get("group.instance.id").is_some());
-    let owners = OwnerWatch::new(config::client_config(service), &leading_topics);
+    let owners = OwnerWatch::new(config::client_config(service));
     let (ended, end) = oneshot::channel();
     let polling = move || {
-        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, owners, &shutdown);
+        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, (owners, probe), &shutdown);
         // Leave the group, or just close a static member, before reporting the outcome to the service.
         if is_static {
             close(client)
@@ -135,12 +157,13 @@ fn close(client: Arc<Authenticated<Client>>) {
     }
 }
 
-/// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
+/// The member subscribes to `leading_topics`, or to one of them; the other `topics` follow their assignment. `probe`
+/// leaves the group once the member has joined.
 fn poll_until_shutdown(
     client: &Client,
-    leading_topics: &[&str],
+    leading_topics: &[&'static str],
     topics: &[&str],
-    mut owners: OwnerWatch,
+    (mut owners, mut probe): (OwnerWatch, Option<StandaloneConsumer>),
     shutdown: &Shutdown,
 ) -> Result<(), ServiceError> {
     if shutdown.is_set() {
@@ -155,7 +178,9 @@ fn poll_until_shutdown(
         let is_admitted = member.savepoint.as_ref().is_none_or(|savepoint| savepoint.admits_member());
         match (std::mem::replace(&mut is_subscribed, is_admitted), is_admitted) {
             (false, true) => {
-                client.subscribe(leading_topics).map_err(ServiceError::client)?;
+                let leader = member.balance.get().and_then(Balance::leader);
+                owners.topics = leader.map_or_else(|| leading_topics.to_vec(), |leader| vec![leader]);
+                client.subscribe(&owners.topics).map_err(ServiceError::client)?;
                 // The client joins the group meanwhile, which takes at least as long.
                 member.prefetch.measure_round_trip(|| client.fetch_metadata(topics.first().copied(), REQUEST_TIMEOUT));
             }
@@ -172,6 +197,7 @@ fn poll_until_shutdown(
         }
         if stored.elapsed() >= STORE_INTERVAL {
             stored = Instant::now();
+            probe.take_if(|_| !is_admitted || GroupMetadata::of(client).is_some_and(|it| it.has_joined()));
             member.commit_recreated(client);
             member.store_progress(client);
             member.announce(client);
@@ -188,7 +214,9 @@ fn poll_until_shutdown(
             member.update_suspended_lag(client);
             member.report_empty_assignment(client);
             fetches.check(client);
-            if is_subscribed && owners.needs_rejoin(&member) {
+            if is_subscribed
+                && (owners.needs_rejoin(&member) || member.balance.get().is_some_and(Balance::needs_rejoin))
+            {
                 client.unsubscribe();
                 is_subscribed = false;
             }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use auth::kafka::ClientConfig;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::topic_partition_list::Offset;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::{GlobalTable, Globals};
 use crate::client::decompression::DecompressionWatch;
 use crate::client::prefetch::Prefetch;
-use crate::client::standalone::{QuietContext, StandaloneConsumer};
+use crate::client::standalone::{QuietContext, StandaloneConsumer, assign_queues};
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::PartitionQueue;
 use crate::schema::registry::{Registry, RegistryError};
@@ -102,17 +102,8 @@ impl GlobalTableFollower {
         let started = tokio::task::spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
             let count = count(&client, topic)?;
-            let mut all = TopicPartitionList::new();
-            let queues = (first..count).filter_map(|partition| PartitionQueue::open(&client, topic, partition));
-            let queues: Vec<PartitionQueue> = queues.collect();
-            let prefetch = Prefetch::within(&config);
-            for queue in &queues {
-                prefetch.add(queue);
-            }
-            for partition in first..count {
-                all.add_partition_offset(topic, partition, Offset::Beginning)?;
-            }
-            client.assign(&all)?;
+            let starts = (first..count).map(|partition| (topic, partition, Offset::Beginning));
+            let queues = assign_queues(&client, starts, Some(&Prefetch::within(&config)))?;
             Ok((client, queues, count))
         });
         let (client, queues, count) = join_blocking(started).await?;

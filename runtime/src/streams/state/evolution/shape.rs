@@ -7,7 +7,9 @@ use topology_codec::{Cursor, Decimal};
 
 use super::function::{Measure, measure};
 use crate::schema::resolution::{Plan, UnknownSymbols};
-use crate::streams::operator::aggregate::{Average, Count, CountDistinct, Sum, spilled_list_length};
+use crate::streams::operator::aggregate::{
+    Average, Count, CountDistinct, PartialAverage, PartialDistinct, Sum, spilled_list_length,
+};
 
 /// The structure of an encoded value.
 #[derive(Debug)]
@@ -37,6 +39,15 @@ impl Shape {
             "min_by" | "max_by" => value()?.after(measure::<Vec<u8>>).array(),
             _ => return None,
         })
+    }
+
+    /// The shape of an accumulator in a partial aggregate.
+    pub(super) fn of_partial(function: &Function, values: &RowType) -> Option<Self> {
+        match function.name.as_str() {
+            "avg" => Some(Self::Measured(measure::<PartialAverage>)),
+            "count_distinct" => Some(Self::Measured(measure::<PartialDistinct>)),
+            _ => Self::of(function, values),
+        }
     }
 
     /// Removes one value from the start of `rest`, and returns it.

@@ -10,6 +10,7 @@ use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::{AdminProcess, TOPIC_ID};
+use crate::client::range_read::{FetchSink, OffsetRange, RangeClient, RangeRecord};
 use crate::engine::RawRecord;
 use crate::librdkafka::TopicId;
 use crate::record::owned::OwnedRecord;
@@ -81,6 +82,29 @@ impl Consumer for StandaloneConsumer {
             lock(&self.positions).insert((process.topic(element.topic()), element.partition()), offset);
         }
         Ok(())
+    }
+}
+
+impl RangeClient for Arc<StandaloneConsumer> {
+    type Queue = PartitionQueue;
+
+    fn open(&self, ranges: &[OffsetRange<'_>]) -> KafkaResult<Vec<PartitionQueue>> {
+        let process = AdminProcess::current();
+        process.step();
+        let open = |range: &OffsetRange<'_>| {
+            let tp = (process.topic(range.topic), range.partition);
+            lock(&self.positions).insert(tp, range.next.unwrap_or_default());
+            PartitionQueue { client: Arc::clone(self), tp }
+        };
+        Ok(ranges.iter().map(open).collect())
+    }
+
+    fn take(&self, queue: &PartitionQueue, sink: FetchSink<'_>) {
+        let batch = queue.take(usize::MAX);
+        for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            let record = RangeRecord { key: fetched.key(), value: fetched.value(), headers: None };
+            sink(fetched.offset(), fetched.error().map_or(Ok(record), Err));
+        }
     }
 }
 

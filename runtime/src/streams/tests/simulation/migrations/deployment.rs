@@ -130,24 +130,21 @@ impl Deployment {
     pub(super) fn convert(&mut self, migrator: &mut Migrator, build: &Rc<Build>) -> Result<(), String> {
         let is_drained = !self.simulation.has_records_in_flight();
         let has_same_stages = build.flow.stages() == self.reference.flows[self.reference.last()].stages();
-        // Only the CLI knows the internal topics of a removed stage, and whether an edit needs just a savepoint.
-        let outcome = if is_drained || has_same_stages { migrator.proceed() } else { Ok(()) };
-        let has_committed = migrator.process.has_committed.get();
-        if outcome.is_ok() && !has_committed && !is_drained {
-            return Err("the CLI finds records in flight".to_owned());
+        // The reference knows only records that one flow has processed from the source to the sinks.
+        if !is_drained {
+            return Err("there are records in flight".to_owned());
         }
+        let outcome = migrator.proceed();
+        let has_committed = migrator.process.has_committed.get();
         if (outcome.is_ok() || has_committed) && build.number > self.reference.last() {
             self.is_in_effect = has_committed && has_same_stages;
-            assert!(is_drained, "the migration has ignored records in flight");
             self.reference.flows.push(build.flow.clone());
             install(build);
             if outcome.is_ok() {
                 self.reference.check_reports(&migrator.reports());
             }
         }
-        if is_drained {
-            self.check_tables();
-        }
+        self.check_tables();
         outcome
     }
 
