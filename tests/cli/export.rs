@@ -3,6 +3,7 @@
 mod api_server;
 mod connect;
 mod console;
+mod containers;
 mod deployments;
 mod environments;
 mod hostile;

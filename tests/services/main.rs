@@ -242,6 +242,25 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_longer_grace_reopens_no_window,
         the_old_flow_continues_after_a_refused_or_killed_migration,
     }
+    evolution::migrator::balance as "balance::" {
+        state_is_shared_equally,
+        state_is_shared_equally_under_the_consumer_protocol,
+        state_is_shared_equally_on_apache_kafka,
+        no_task_has_two_owners_during_a_change_of_protocol,
+        brokers_without_the_range_assignor_are_accepted,
+        a_task_that_the_group_assigns_is_given_up,
+        no_task_has_two_owners_beside_release_0_3_0,
+    }
+    evolution::migrator::kubernetes as "kubernetes::" {
+        drawn_operations_keep_the_results_exact,
+        a_crash_loop_raises_its_alerts,
+    }
+    evolution::migrator::rollbacks as "rollbacks::" {
+        a_release_that_crashes_is_undone,
+        an_operator_undoes_it_without_a_loss,
+        derived_results_skip_the_updates_in_flight,
+        partial_aggregates_in_flight_keep_their_windows,
+    }
     evolution::migrator::rollouts as "migrator::rollouts::" {
         a_rollout_migrates_with_derived_acls,
         a_rollout_migrates_on_apache_kafka,

@@ -15,6 +15,7 @@
 //! * [`apicurio`]: another schema registry.
 //! * [`connect`]: a Kafka Connect worker.
 //! * [`postgres`], [`mariadb`]: database servers.
+//! * [`kubernetes`]: the control plane of Kubernetes, and a stand-in for the kubelet.
 //! * [`browser`]: headless Chromium.
 //! * [`mock_server`]: an HTTP server whose responses the test provides.
 //! * [`network`]: proxies that make Kafka and HTTP servers look remote, and count their traffic.
@@ -45,6 +46,7 @@ mod file_lock;
 pub mod jars;
 pub mod json_fields;
 pub mod kafka;
+pub mod kubernetes;
 pub mod late_requests;
 pub mod latin1_header;
 pub mod mariadb;

@@ -1,20 +1,17 @@
 //! Submits exports to a real Kubernetes API server with the CRDs of Strimzi and KEDA, and loads them with Docker Compose.
-//!
-//! No scheduler runs, so no pod starts. `cargo xtask test soak` installs the programs, and names their directory in
-//! `TOPOLOGY_TEST_KUBERNETES`.
 
 mod upgrades;
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::ops::Deref;
+use std::path::Path;
 use std::process::Command;
 
-use serde_json::{Value, json};
-use tempfile::TempDir;
+use serde_json::Value;
 use topology_tests::binary::repository;
-use topology_tests::deployed::{Process, Specification, items, text};
+use topology_tests::deployed::{Specification, items, text};
+use topology_tests::jars;
+use topology_tests::kubernetes::ControlPlane;
 use topology_tests::project::manifest;
-use topology_tests::{jars, poll, ports};
 
 use super::settings::{CONFIGURED, large_schemas};
 use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, output_of};
@@ -22,17 +19,19 @@ use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, output_of};
 /// A pod template that violates the namespace's security standard is only a warning.
 const APPLY: &str = "kubectl apply --validate=strict --warnings-as-errors -f export.yaml";
 
-struct ApiServer {
-    processes: Vec<Process>,
-    tools: PathBuf,
-    directory: TempDir,
+struct ApiServer(ControlPlane);
+
+impl Deref for ApiServer {
+    type Target = ControlPlane;
+
+    fn deref(&self) -> &ControlPlane {
+        &self.0
+    }
 }
 
 #[test]
 fn an_api_server_and_compose_accept_every_export() {
-    let tools =
-        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
-    let server = ApiServer::start(tools.into());
+    let server = ApiServer(ControlPlane::start());
     server.install_crds();
     let secured =
         manifest(&format!("{}{QUOTAS}", SECURED.replace("instances: 2", "outbox: sqlite, ports: { api: 3000 }")));
@@ -59,64 +58,10 @@ fn an_api_server_and_compose_accept_every_export() {
 }
 
 impl ApiServer {
-    fn start(tools: PathBuf) -> Self {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let (mut server, [port, client, peer]) = (Self { processes: Vec::new(), tools, directory }, ports::free());
-        let token = format!("{:032x}", fastrand::u128(..));
-        server.write("tokens.csv", &format!("{token},test,test,system:masters\n"));
-        server.write("accounts.key", &rcgen::KeyPair::generate().expect("a key is generated").serialize_pem());
-        let cluster =
-            json!({ "server": format!("https://127.0.0.1:{port}"), "certificate-authority": "apiserver.crt" });
-        let config = json!({
-            "apiVersion": "v1",
-            "kind": "Config",
-            "clusters": [{ "name": "test", "cluster": cluster }],
-            "users": [{ "name": "test", "user": { "token": token } }],
-            "contexts": [{ "name": "test", "context": { "cluster": "test", "user": "test" } }],
-            "current-context": "test",
-        });
-        server.write("kubeconfig", &config.to_string());
-        let [client, peer] = [client, peer].map(|port| format!("http://127.0.0.1:{port}"));
-        let etcd = format!(
-            "exec etcd --listen-client-urls {client} --advertise-client-urls {client} --listen-peer-urls {peer} \
-             --initial-advertise-peer-urls {peer} --initial-cluster default={peer}"
-        );
-        let api = format!(
-            "openssl pkey -in accounts.key -pubout -out accounts.pub && \
-             exec kube-apiserver --etcd-servers {client} --bind-address 127.0.0.1 --advertise-address 127.0.0.1 \
-             --secure-port {port} --cert-dir . --endpoint-reconciler-type none --token-auth-file tokens.csv \
-             --service-account-issuer test --service-account-key-file accounts.pub \
-             --service-account-signing-key-file accounts.key"
-        );
-        server.processes = [api, etcd].map(|script| Process::spawn(&mut server.shell(&script), port)).into();
-        poll::until("the API server is ready", 180, || {
-            let is_ready =
-                || server.shell("kubectl get --raw /readyz").output().is_ok_and(|output| output.status.success());
-            let log = server.processes[0].log();
-            if log.contains("Serving securely") && is_ready() { Ok(()) } else { Err(log) }
-        });
-        server
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        fs::write(self.directory.path().join(name), text).expect("the file is writable");
-    }
-
-    /// A shell in which `kubectl` knows only this server, and Compose knows no Docker daemon.
-    fn shell(&self, script: &str) -> Command {
-        let (mut command, home) = (Command::new("/bin/sh"), self.directory.path());
-        command.args(["-ec", script]).current_dir(home).env_clear().env("HOME", home);
-        command
-            .env("KUBECONFIG", home.join("kubeconfig"))
-            .env("DOCKER_HOST", format!("unix://{}/none", home.display()));
-        command.env("PATH", format!("{}/bin:/usr/bin:/bin", self.tools.display()));
-        command
-    }
-
     fn install_crds(&self) {
         let mut python =
             Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test soak` sets it"));
-        python.arg(repository().join("tests/peers/python/keda_crds.py")).env("PYTHONPATH", self.tools.join("keda"));
+        python.arg(repository().join("tests/peers/python/keda_crds.py")).env("PYTHONPATH", self.tools().join("keda"));
         self.write("keda.crd", &output_of(&mut python).0);
         let classes = [
             "kafka.Kafka",

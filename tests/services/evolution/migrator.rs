@@ -1,5 +1,8 @@
 //! Migrates the state of `tests/fixtures/migrator` back and forth between two flows, with `SERVICE admin migrate`.
 
+pub(crate) mod balance;
+pub(crate) mod kubernetes;
+pub(crate) mod rollbacks;
 pub(crate) mod rollouts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -221,14 +224,10 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     sales.expect(&cluster, "till-totals", &fleet);
     fleet.stop_all();
 
-    // A sale that has reached only the repartition topic. Its value is that of eight zero bytes.
+    // A sale that has reached only the repartition topic is left to the new flow. Its value is that of eight zero bytes.
     admin::write_keyed(&cluster, "till-lifetime-shops-repartition", 0, "stray", "\0\0\0\0\0\0\0\0");
-    expect_refusal(migrate("--yes"), "has records in flight");
-    fleet.resume(1);
-    sales.results.insert(b"stray".to_vec(), b"0 1 0 | 1 0 0 Some(0)".to_vec());
-    sales.expect(&cluster, "till-totals", &fleet);
-    fleet.stop_all();
-    assert!(migrate("--yes").1.contains("40001 entries"));
+    sales.results.insert(b"stray".to_vec(), b"0 1 0 | 0 1 1 Some(0)".to_vec());
+    assert!(migrate("--yes").1.contains("40000 entries"));
     sales.migrations = 1;
     fleet.deploy(&new.program("lifetime"));
     fleet.resume(1);
@@ -247,6 +246,6 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     let log = fleet.instance(0).output();
     let counts = log.lines().filter_map(|line| line.split_once(" changelog records")?.0.rsplit(' ').next());
     let restored: usize = counts.flat_map(str::parse::<usize>).sum();
-    assert!((40_001..45_000).contains(&restored), "only the rewritten entries are restored:\n{log}");
+    assert!((40_000..45_000).contains(&restored), "only the rewritten entries are restored:\n{log}");
     fleet.stop();
 }

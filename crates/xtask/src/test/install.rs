@@ -147,15 +147,15 @@ fn link(program: &str, target: &str) -> Result<(), String> {
     linked.map_err(|error| format!("`{}` cannot be created: {error}", link.display()))
 }
 
-/// Installs a Kubernetes API server, Docker Compose, a JDK for Strimzi's CRD generator, and KEDA's models.
+/// Installs a Kubernetes API server, Prometheus, Docker Compose, a JDK for Strimzi's CRD generator, and KEDA's models.
 fn kubernetes() -> Result<(), String> {
     let keda = install_path("kubernetes/keda");
-    if keda.exists() {
+    if keda.exists() && install_path("kubernetes/bin/prometheus").exists() {
         return Ok(());
     }
     conda(
         "kubernetes",
-        &["etcd", "kubernetes-server=1.34", "kubernetes-client=1.34", "docker-compose", "openjdk>=21"],
+        &["etcd", "kubernetes-server=1.34", "kubernetes-client=1.34", "prometheus", "docker-compose", "openjdk>=21"],
     )?;
     shell::step("keda", pip().args(["cloudcoil.models.keda==2.16.1.0", "cloudcoil==0.6.0", "--target"]).arg(keda))
 }

@@ -13,7 +13,7 @@ use crate::shell;
 pub(super) type Environment = Vec<(&'static str, OsString)>;
 
 /// Each required program: the first tier that needs it, a shell command that detects it, and its Debian package.
-const PROGRAMS: [(Tier, &str, &str); 20] = [
+const PROGRAMS: [(Tier, &str, &str); 22] = [
     (Tier::Default, "${CC:-cc} --version", "gcc"),
     (Tier::Default, "make --version", "make"),
     (Tier::Default, "git --version", "git"),
@@ -38,6 +38,8 @@ const PROGRAMS: [(Tier, &str, &str); 20] = [
     (Tier::Interop, "command -v systemd-analyze", "systemd"),
     (Tier::Interop, "command -v promtool || command -v apt-get", "prometheus"),
     (Tier::Soak, "command -v mariadbd", "mariadb-server"),
+    (Tier::Soak, "command -v buildah", "buildah"),
+    (Tier::Soak, "command -v debootstrap", "debootstrap"),
 ];
 
 /// The programs that tests of the default tier must not run, so that the tier passes on a machine without them.

@@ -8,7 +8,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use topology_tests::binary::run;
-use topology_tests::deployed::{Process, items, text};
+use topology_tests::deployed::{items, text};
+use topology_tests::kubernetes::ControlPlane;
 use topology_tests::{poll, project};
 
 use super::super::upgrades::{CHANGES, KUBERNETES, documents, edit, released, steps};
@@ -20,12 +21,10 @@ const NO_KAFKA: &str = "topology() { :; }";
 
 #[test]
 fn every_export_replaces_the_previous_one_through_its_steps() {
-    let tools =
-        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
-    let mut server = ApiServer::start(tools.into());
+    let mut server = ApiServer(ControlPlane::start());
     server.install_crds();
     server.start_controllers();
-    let project = server.directory.path().to_owned();
+    let project = server.directory().to_owned();
     project::copy(released().path(), &project);
     let header = fs::read_to_string(project.join("kubernetes/services.yaml")).expect("the file exists");
     let setup: Vec<&str> = header.lines().filter_map(|line| line.strip_prefix("#   ")).collect();
@@ -68,10 +67,7 @@ fn every_export_replaces_the_previous_one_through_its_steps() {
 impl ApiServer {
     /// Starts the controllers, and provides namespaces, volumes and the Secrets that Strimzi would create.
     fn start_controllers(&mut self) {
-        let script = "exec kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false \
-            --pvclaimbinder-sync-period 1s --flex-volume-plugin-dir plugins --controllers \
-            garbagecollector,deployment,replicaset,statefulset,serviceaccount,persistentvolume-binder,pvc-protection";
-        self.processes.insert(0, Process::spawn(&mut self.shell(script), 0));
+        self.0.start_controllers();
         let object = |kind: &str, metadata: Value| json!({ "apiVersion": "v1", "kind": kind, "metadata": metadata });
         let mut objects = Vec::from(["shop", "kafka"].map(|name| object("Namespace", json!({ "name": name }))));
         for user in ["web", "site", "pick", "count", "log", "audit"] {
@@ -104,23 +100,10 @@ impl ApiServer {
         self.run("kubectl create -f cluster.json");
     }
 
-    fn run(&self, script: &str) {
-        output_of(&mut self.shell(script));
-    }
-
-    fn get(&self, arguments: &str) -> Value {
-        let (json, _) = output_of(&mut self.shell(&format!("kubectl get {arguments} --ignore-not-found -o json")));
-        serde_json::from_str(&json).unwrap_or_default()
-    }
-
     fn bound_claim(&self, name: &str) -> Value {
         poll::until("the claim is bound", 60, || {
             let claim = self.get(&format!("pvc {name} -n shop"));
-            if claim["status"]["phase"] == "Bound" {
-                Ok(claim)
-            } else {
-                Err(format!("{claim}\n{}", self.processes[0].log()))
-            }
+            if claim["status"]["phase"] == "Bound" { Ok(claim) } else { Err(format!("{claim}\n{}", self.log())) }
         })
     }
 
