@@ -45,6 +45,7 @@ public class Jobs {
                 running.countDown();
             }
         });
+        Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
         streams.start();
         running.await();
         System.out.println("running");
@@ -65,7 +66,7 @@ public class Jobs {
     private static Topology topology(String job, String output, String... inputs) {
         StreamsBuilder builder = new StreamsBuilder();
         switch (job) {
-            case "wordcount" -> builder.stream(inputs[0], Consumed.with(Serdes.ByteArray(), Serdes.String()))
+            case "wordcount", "scale" -> builder.stream(inputs[0], Consumed.with(Serdes.ByteArray(), Serdes.String()))
                 .flatMapValues(line -> Arrays.asList(line.split(" ")))
                 .groupBy((key, word) -> word, Grouped.with(Serdes.String(), Serdes.String()))
                 .count()

@@ -1,7 +1,7 @@
 //! Runs a single Apache Kafka broker without replication, which leaves as much CPU as possible to the clients.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -19,6 +19,8 @@ pub const KEEP_COMPILER_THREADS: &str = "-XX:-UseDynamicNumberOfCompilerThreads"
 
 /// Any 16 bytes, in URL-safe base64.
 const CLUSTER_ID: &str = "c3RyZWFtcy1iZW5jaC0tLQ";
+
+const CONFIG: &str = "node.properties";
 
 /// A running broker, which is killed when dropped.
 #[derive(Debug)]
@@ -38,7 +40,6 @@ impl Node {
     pub fn start() -> Self {
         let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let [client, controller] = ports::free().map(|port| format!("127.0.0.1:{port}"));
-        let config = folder.path().join("node.properties");
         let settings = format!(
             "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n\
              listeners=PLAINTEXT://{client},CONTROLLER://{controller}\nadvertised.listeners=PLAINTEXT://{client}\n\
@@ -49,29 +50,35 @@ impl Node {
              log.initial.task.delay.ms=0\nlog.segment.delete.delay.ms=200\nlog.retention.check.interval.ms=86400000\n",
             folder.path().join("data").display()
         );
-        fs::write(&config, settings).expect("a temporary directory is writable");
-        let java = |args: &[&str]| {
-            let log = File::create(folder.path().join("log")).expect("a temporary directory is writable");
-            let mut command = Command::new(&distribution().java.program);
-            command
-                .args(["-Xmx1g", KEEP_COMPILER_THREADS, "-cp", &distribution().class_path()])
-                .args(args)
-                .arg(&config);
-            Process::spawn(command.stdin(Stdio::null()).stderr(Stdio::null()).stdout(log))
-        };
-        let formatted = java(&["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).wait();
+        fs::write(folder.path().join(CONFIG), settings).expect("a temporary directory is writable");
+        let formatted = java(folder.path(), &["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).wait();
         assert!(formatted.is_ok_and(|status| status.success()), "formatting the storage failed");
-        let process = java(&["kafka.Kafka"]);
-        let node = Self { server: client, process, folder };
-        let consumer: BaseConsumer = node.client().create().expect("a client can be created");
-        poll::until("Apache Kafka", 60, || {
-            consumer.fetch_metadata(None, Duration::from_secs(1)).map(drop).map_err(|error| error.to_string())
-        });
+        let node = Self { server: client, process: java(folder.path(), &["kafka.Kafka"]), folder };
+        node.wait_until_responding();
         node
     }
 
+    /// Kills the broker, starts it again after `downtime`, and waits until it responds.
+    ///
+    /// # Panics
+    ///
+    /// If the broker does not start.
+    pub fn restart(&mut self, downtime: Duration) {
+        self.process.kill().expect("the broker is running");
+        std::thread::sleep(downtime);
+        self.process = java(self.folder(), &["kafka.Kafka"]);
+        self.wait_until_responding();
+    }
+
+    fn wait_until_responding(&self) {
+        poll::until("Apache Kafka", 60, || {
+            let consumer: BaseConsumer = self.client().create().expect("a client can be created");
+            consumer.fetch_metadata(None, Duration::from_millis(300)).map(drop).map_err(|error| error.to_string())
+        });
+    }
+
     /// A temporary directory that is deleted with the node.
-    pub fn folder(&self) -> &std::path::Path {
+    pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
@@ -145,4 +152,13 @@ impl Node {
             .map(|folder| folder.path())
             .collect()
     }
+}
+
+/// Starts a class of Apache Kafka, with the configuration in `folder` as its last argument.
+fn java(folder: &Path, args: &[&str]) -> Process {
+    let log = File::create(folder.join("log")).expect("a temporary directory is writable");
+    let mut command = Command::new(&distribution().java.program);
+    command.args(["-Xmx1g", KEEP_COMPILER_THREADS, "-cp", &distribution().class_path()]);
+    command.args(args).arg(folder.join(CONFIG));
+    Process::spawn(command.stdin(Stdio::null()).stderr(Stdio::null()).stdout(log))
 }

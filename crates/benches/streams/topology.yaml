@@ -38,12 +38,14 @@ topics:
   history:  { key: string, value: long, retention: forever }
   baseline-events:   { key: string, value: long }
   baseline-balances: { key: string, value: long, cleanup: compact }
+  visits:   { value: string, partitions: 12 }
+  visit-counts: { key: string, value: long, partitions: 12 }
   few:      { key: string, value: long }
   many:     { key: string, value: long }
   left:     { key: string, value: long }
 
 producers:
-  filler: { topics: [lines, readings, orders, users, events, ticks, wide-ticks, rekeyed-ticks, joined-ticks, labels, members, few, many, commands, openings, history, baseline-events, baseline-balances] }
+  filler: { topics: [lines, readings, orders, users, events, ticks, wide-ticks, rekeyed-ticks, joined-ticks, labels, members, visits, few, many, commands, openings, history, baseline-events, baseline-balances] }
 
 aggregates:
   account: { commands: commands, events: decided, state: long, functions: account.rs }
@@ -116,6 +118,12 @@ processors:
       labels:    { table: labels }
       labelled:  { from: by-number, join: labels, kind: left, into: string, map: "format!(\"{event}{}\", other.unwrap_or_default())" }
       out:       { from: labelled, sink: relayed-by-key }
+  scale:
+    flow:
+      visits:  { source: visits }
+      by-page: { from: visits, key_by: event }
+      counts:  { from: by-page, aggregate: count(), into: long }
+      out:     { from: counts, sink: visit-counts }
   members:
     flow:
       members: { table: members }
@@ -165,4 +173,4 @@ processors:
       others:  { from: last, sink: left }
 
 consumers:
-  reader: { topics: [words, sums, regrouped, sold, filtered, filtered-exactly, relayed, wide-relayed, relayed-by-key, left, decided, opened, baseline-events, baseline-balances] }
+  reader: { topics: [words, sums, regrouped, sold, filtered, filtered-exactly, relayed, wide-relayed, relayed-by-key, visit-counts, left, decided, opened, baseline-events, baseline-balances] }

@@ -206,7 +206,7 @@ impl Node {
         let target = |pod: &Pod| {
             Some(json!({ "targets": [pod.process.as_ref()?.address()], "labels": { "instance": pod.name } }))
         };
-        let targets = Value::from_iter(self.pods.values().filter_map(target)).to_string();
+        let targets = self.pods.values().filter_map(target).collect::<Value>().to_string();
         let (file, staged) = (self.directory.join("targets.json"), self.directory.join("targets.new"));
         if fs::read_to_string(&file).is_ok_and(|written| written == targets) {
             return;

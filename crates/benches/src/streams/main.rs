@@ -1,7 +1,7 @@
 //! Compares generated stream processors with Kafka Streams, on the same jobs and records and one Apache Kafka broker.
 //!
 //! Arguments name the jobs to run: those of `job`, and `stages`, `latency`, `latency-64`, `merge-latency`, `restore`,
-//! `disk`, `aggregates` and `migrate`. Without any, all run. Only the services of these jobs are built.
+//! `disk`, `aggregates`, `migrate` and `scale`. Without any, all run. Only the services of these jobs are built.
 //!
 //! A service is measured from when it has joined its group until all output is committed, and Kafka Streams from its
 //! first record to its last. A job counts only if both wrote the same output. `--alone` skips Kafka Streams.
@@ -15,6 +15,7 @@ mod migrate;
 mod records;
 mod restore;
 mod runner;
+mod scale;
 
 use topology_bench::meter::Cost;
 use topology_bench::node::Node;
@@ -59,7 +60,10 @@ fn main() {
     if is_selected(STAGES) {
         runner::measure_stages();
     }
-    if args.iter().all(|arg| arg == STAGES) && !args.is_empty() {
+    if is_selected(scale::NAME) {
+        scale::run(has_peer);
+    }
+    if args.iter().all(|arg| [STAGES, scale::NAME, migrate::NAME].contains(&arg.as_str())) && !args.is_empty() {
         return;
     }
     let node = Node::start();
@@ -106,7 +110,8 @@ fn main() {
 
 /// The services that the selected jobs need.
 fn services() -> Vec<&'static str> {
-    let others: [(&str, &[&'static str]); 7] = [
+    let others: [(&str, &[&'static str]); 8] = [
+        (scale::NAME, &[scale::NAME]),
         (STAGES, &[STAGES]),
         (LATENCY, &[RELAY]),
         (WIDE_LATENCY, &[WIDE_RELAY]),

@@ -131,6 +131,10 @@ impl Service {
         if sum("consumed", true) < sum("produced", true) { 0 } else { sum("consumed", false) }
     }
 
+    pub(crate) fn pid(&self) -> u32 {
+        self.process.id()
+    }
+
     /// Sends SIGKILL.
     pub(crate) fn kill(mut self) {
         self.process.kill().expect("the service is running");
@@ -164,7 +168,7 @@ pub(crate) struct Application {
 }
 
 impl Application {
-    fn id(self) -> String {
+    pub(crate) fn id(self) -> String {
         format!("streams-{}-{}-{}", self.job, self.guarantee, self.round)
     }
 }
@@ -186,13 +190,27 @@ impl Peer {
 
     /// Starts an application whose output topic exists. It resumes from its committed offsets and local state.
     pub(crate) fn start_again(node: &Node, application: Application, inputs: &[&str], count: u32) -> Self {
+        Self::start_in(node, application, inputs, count, "state")
+    }
+
+    /// Starts one of several instances, which keeps running, and closes when it is dropped.
+    pub(crate) fn start_instance(node: &Node, application: Application, inputs: &[&str], number: usize) -> Self {
+        let peer = Self::start_in(node, application, inputs, 0, &format!("state-{number}"));
+        Self { process: peer.process.with_grace(Duration::from_secs(30)), ..peer }
+    }
+
+    pub(crate) fn pid(&self) -> u32 {
+        self.process.id()
+    }
+
+    fn start_in(node: &Node, application: Application, inputs: &[&str], count: u32, state: &str) -> Self {
         let Application { job, guarantee, .. } = application;
         let id = application.id();
         let output = format!("{id}-out");
         let path = std::env::join_paths([jars::folder().join("*"), classes()]).expect("the paths contain no colon");
         let mut command = Command::new(&distribution().java.program);
         command.arg("-cp").arg(path).args(["Jobs", &remote::kafka(&node.server), job, guarantee, &id]);
-        command.arg(node.folder().join("state")).args([&count.to_string(), &output]).args(inputs);
+        command.arg(node.folder().join(state)).args([&count.to_string(), &output]).args(inputs);
         Self::of(command, output)
     }
 

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use codec::flow_record::FlowRecord;
 use codec::internal::migration::verdict;
 use codec::internal::wanted_flow::apply_command;
 use codec::state_identity::StateIdentity;
 use topology::internal::compatibility::StoreChange;
-use topology::internal::ir::{Environment, FlowRole, Service, Topology};
+use topology::internal::ir::{Environment, FlowRole, Processor, Service, Topology};
 
 use super::inventory::MARKER;
 use crate::name;
@@ -37,7 +38,7 @@ impl Flows {
         let stores: BTreeMap<_, _> =
             topology.deployed_services().flat_map(|service| stores(topology, environment, service)).collect();
         let paths = (!stores.is_empty()).then(|| {
-            let records: Vec<u8> = topology.flow_records().values().flat_map(|record| record.to_bytes()).collect();
+            let records: Vec<u8> = topology.flow_records().values().flat_map(FlowRecord::to_bytes).collect();
             name::hash(&String::from_utf8_lossy(&records))
         });
         Self { stores, paths }
@@ -97,7 +98,7 @@ impl FlowEdits<'_> {
 }
 
 fn stores(topology: &Topology, environment: &Environment, service: &Service) -> Vec<(String, StateIdentity)> {
-    if !service.processor().is_some_and(|processor| processor.has_state()) {
+    if !service.processor().is_some_and(Processor::has_state) {
         return Vec::new();
     }
     let mut identities = topology.state_identities(service, Some(environment));

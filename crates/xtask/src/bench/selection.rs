@@ -62,6 +62,7 @@ const STREAMS: &[&str] = &[
     "disk",
     "aggregates",
     "migrate",
+    "scale",
     "--alone",
     "--disk",
     "--keys=N",

@@ -62,7 +62,9 @@ fn scale_and_restart(cluster: &dyn Servers, variables: &[(&str, &str)]) {
         instances
     });
     expect_totals(cluster, (sales, sales), &Vec::from_iter(&instances));
-    instances.into_iter().for_each(|instance| drop(instance.stop()));
+    for instance in instances {
+        instance.stop();
+    }
 }
 
 pub(crate) fn state_is_shared_equally() {

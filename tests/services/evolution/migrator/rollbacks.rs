@@ -170,7 +170,9 @@ pub(crate) fn derived_results_skip_the_updates_in_flight() {
     let (good, bad, cluster) = (good(), bad(), cluster());
     let expect = |cents: i64, instance: &Service| {
         let mut expected = BTreeMap::new();
-        SHOPS.iter().for_each(|shop| *expected.entry(shop.len().to_string().into_bytes()).or_insert(0) += cents);
+        for shop in SHOPS {
+            *expected.entry(shop.len().to_string().into_bytes()).or_insert(0) += cents;
+        }
         poll::until("the sums equal those of the shops", 60, || {
             let rows = admin::committed_pairs(&cluster, "till-lengths").into_iter();
             let found: BTreeMap<_, _> =

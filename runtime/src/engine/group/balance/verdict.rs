@@ -47,7 +47,8 @@ impl Inputs {
         continues: bool,
     ) -> Verdict {
         let GroupDescription { assignments, is_stable, has_consumer_protocol, .. } = group;
-        if !has_consumer_protocol && !(*is_stable && assignments.contains_key(member)) {
+        let is_settled = *is_stable && assignments.contains_key(member);
+        if !has_consumer_protocol && !is_settled {
             return Verdict::Unsettled;
         }
         let owners = assignments.iter().filter(|(_, owned)| owned.iter().any(|(topic, _)| topic != self.leader));

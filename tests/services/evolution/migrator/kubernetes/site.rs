@@ -100,7 +100,7 @@ impl<'c> Site<'c> {
         self.kubelet.push(&format!("console:{tag}"), console);
         let command =
             format!("export kubernetes --env prod --namespace till --console --image {{service}}:{tag} -o deploy");
-        let messages = binary::run(directory, &Vec::from_iter(command.split(' '))).expect_code(0).stderr;
+        let messages = binary::run(directory, &command.split(' ').collect::<Vec<_>>()).expect_code(0).stderr;
         let steps = messages.split_once("run these steps in order:").map(|(_, rest)| {
             let lines = rest.lines().skip(1).take_while(|line| line.starts_with("    "));
             lines.filter(|line| !line.trim().starts_with("Wrote")).collect::<Vec<_>>().join("\n")
