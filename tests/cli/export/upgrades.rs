@@ -11,7 +11,7 @@ use topology_tests::project;
 use super::deployments::find;
 
 const HEADING: &str = "warning: to upgrade from the previous export";
-const EXTERNAL_CLUSTER: &str = "provider: external, bootstrap_servers: \"kafka:9092\"";
+const EXTERNAL_CLUSTER: &str = "provider: external, bootstrap_servers: \"kafka.example.com:9092\"";
 
 pub(super) const KUBERNETES: [&str; 6] = ["export", "kubernetes", "--namespace", "shop", "-o", "kubernetes"];
 const COMPOSE: [&str; 6] = ["export", "compose", "--env", "local", "-o", "compose"];
