@@ -88,7 +88,7 @@ impl Balance {
         Some(Self { inputs: Inputs { leader, followers, partitions }, config, state: Mutex::default() })
     }
 
-    /// The only topic to subscribe to; `None` once the member has given up.
+    /// The only topic to subscribe to; `None` once the member subscribes to all inputs.
     pub(super) fn leader(&self) -> Option<&'static str> {
         (!self.state().is_given_up).then_some(self.inputs.leader)
     }
@@ -132,7 +132,7 @@ impl Balance {
         true
     }
 
-    /// Adds the followers to the partitions of a rebalance callback, and gives up those that others may have. Blocks.
+    /// Adds the followers to the partitions of a rebalance callback, and revokes those that others may have. Blocks.
     pub(super) fn rebalance(&self, client: &Client, is_assignment: bool, partitions: &mut TopicPartitionList) {
         let member = client.context();
         let mut state = self.state();

@@ -1,7 +1,7 @@
 //! Balances the sub-topologies under the consumer protocol, by asking the brokers for their `range` assignor.
 //!
 //! A probe joins the group first, without topics. It finds out whether the brokers have that assignor, which is fatal for
-//! a client otherwise. It also converts a classic group, so that its members give up their [followers](super) before the
+//! a client otherwise. It also converts a classic group, so that its members revoke their [followers](super) before the
 //! group assigns those to this member.
 
 use std::collections::BTreeSet;
