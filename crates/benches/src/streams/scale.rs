@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
-use rdkafka::topic_partition_list::Offset;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_bench::meter::{self, Meter};
 use topology_bench::node::Node;
 use topology_bench::options;
@@ -116,12 +116,13 @@ impl Run {
 
     /// Returns the time from the broker's return until the visits of all partitions are counted.
     fn outage(&mut self) -> Duration {
-        // The reader is replaced, because it could itself be slow to reconnect.
-        let positions = self.output.position().expect("the reader has partitions");
-        self.output = self.node.client().create().expect("a client can be created");
+        // The reader is replaced, because it could itself be slow to reconnect. A list from `position` refers to its client,
+        // which cannot close while that list exists.
+        let positions = self.output.position().expect("the reader has partitions").to_topic_map();
         self.node.restart(DOWNTIME);
         let returned = Instant::now();
         self.output = records::reader(&self.node, &output_topic(self.is_peer), Offset::End);
+        let positions = TopicPartitionList::from_topic_map(&positions).expect("the offsets are valid");
         self.output.assign(&positions).expect("the partitions can be assigned");
         self.visit(0..1000);
         returned.elapsed()

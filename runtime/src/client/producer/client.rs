@@ -264,6 +264,8 @@ pub(crate) struct Callbacks {
     pub(super) pipeline: Option<Pipeline>,
     /// Whether the runtime chooses the partitions of records without a key.
     pub(super) chooses_partitions: bool,
+    /// Whether all brokers have been unreachable since the client has initialized its transactions.
+    pub(super) has_seen_outage: AtomicBool,
     ack_watch: Mutex<AckWatch>,
 }
 
@@ -276,6 +278,7 @@ impl Callbacks {
             progress: TransactionProgress::of(config),
             pipeline: Pipeline::of(config),
             chooses_partitions: PartitionSelector::applies_to(config),
+            has_seen_outage: AtomicBool::new(false),
             ack_watch: Mutex::new(AckWatch::new(config)),
         }
     }
@@ -295,6 +298,8 @@ impl ClientContext for Callbacks {
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
+        let is_outage = error.rdkafka_error_code() == Some(RDKafkaErrorCode::AllBrokersDown);
+        self.has_seen_outage.fetch_or(is_outage, Ordering::Relaxed);
         config::note_client_error(&error, reason, &self.state.readiness);
         self.state.errored.notify_one();
     }

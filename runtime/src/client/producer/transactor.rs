@@ -26,6 +26,12 @@ pub(crate) trait Transactor: Send + Sync {
         false
     }
 
+    /// Whether the client has lost all brokers. It then still has the closed handle of the group coordinator, and would
+    /// wait for that until an idle connection closes (librdkafka #5511). A new client commits at once.
+    fn has_seen_outage(&self) -> bool {
+        false
+    }
+
     fn begin(&self) -> Result<(), TransactionError>;
 
     /// Enqueues a record, unless the queue is full.
@@ -109,8 +115,10 @@ impl TransactionReports {
 
 impl Transactor for PolledWriter {
     fn init(&self, limit: Duration) -> Result<(), TransactionError> {
-        let Callbacks { state, progress, .. } = self.writer.context();
-        self.writer.raw.init_transactions(limit).inspect_err(|_| {
+        let Callbacks { state, progress, has_seen_outage, .. } = self.writer.context();
+        let outcome = self.writer.raw.init_transactions(limit);
+        has_seen_outage.store(false, Ordering::Relaxed);
+        outcome.inspect_err(|_| {
             if let Some((RDKafkaErrorCode::InvalidTransactionTimeout, _)) = self.writer.client().fatal_error()
                 && let Some(progress) = progress.as_ref().filter(|_| state.extended_timeout_ms() > 0)
             {
@@ -121,6 +129,10 @@ impl Transactor for PolledWriter {
 
     fn needs_new_epoch(&self) -> bool {
         self.writer.raw.needs_new_epoch()
+    }
+
+    fn has_seen_outage(&self) -> bool {
+        self.writer.context().has_seen_outage.load(Ordering::Relaxed)
     }
 
     fn needs_longer_timeout(&self) -> bool {

@@ -227,7 +227,9 @@ impl CommitLoop {
                 "a transactional request was repeated or got no response; continuing with a new producer epoch"
             );
         }
-        if needs_new_epoch || self.writer().needs_longer_timeout() {
+        // During a shutdown the id may belong to the process that succeeds this one.
+        let is_stale = self.writer().has_seen_outage() && !self.shutdown.is_set();
+        if needs_new_epoch || is_stale || self.writer().needs_longer_timeout() {
             self.writers.replace_current(&self.producer).map_err(Aborted::Fatal)?;
             self.with_retries(|| self.writer().init(CALL_TIMEOUT)).map_err(|error| Aborted::Fatal(fatal(&error)))?;
         }
