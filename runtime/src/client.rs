@@ -2,6 +2,7 @@
 //!
 //! * [`config`]: the librdkafka properties of every client, and waiting for topics.
 //! * [`decompression`]: reports a batch that cannot be decompressed.
+//! * [`follower`]: follows partitions for as long as a service runs.
 //! * [`group_description`]: the members of a group and their partitions.
 //! * [`log_offsets`]: the start and end offsets of many partitions.
 //! * [`prefetch`]: the memory budget of all consumers.
@@ -11,6 +12,7 @@
 
 pub(crate) mod config;
 pub(crate) mod decompression;
+pub(crate) mod follower;
 pub(crate) mod group_description;
 pub(crate) mod log_offsets;
 pub(crate) mod prefetch;

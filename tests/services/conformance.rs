@@ -6,7 +6,7 @@
 mod subject;
 mod system;
 mod relay;
-mod tampering;
+pub(crate) mod tampering;
 
 mod batches;
 #[cfg(feature = "tls")]

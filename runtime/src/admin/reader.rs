@@ -14,9 +14,11 @@ use tokio::time::timeout;
 use topology_codec::flow_record::Refusal;
 
 use super::driver::error;
+use crate::client::range_read::InRange;
+use crate::client::read_watch::ReadWatch;
 use crate::engine::RawRecord;
 use crate::engine::group::checkpointer::GroupOffset;
-use crate::service::Shutdown;
+use crate::service::{ServiceError, Shutdown};
 use crate::streams::admin_io::{Batch, Consumer as _, PartitionQueue, QuietContext, StandaloneConsumer, ids};
 use crate::streams::checkpoint::LogIdentity;
 
@@ -49,8 +51,9 @@ struct PartitionCursor {
     first: i64,
     next: i64,
     end: i64,
-    /// Whether a fetch has failed with a topic authorization error.
-    is_denied: bool,
+    /// The error at which the read has stopped.
+    error: Option<KafkaError>,
+    watch: ReadWatch,
 }
 
 impl MergingReader {
@@ -124,7 +127,8 @@ impl MergingReader {
                 first,
                 next: first,
                 end: first,
-                is_denied: false,
+                error: None,
+                watch: ReadWatch::default(),
             });
         }
         client.assign(&all)?;
@@ -221,15 +225,16 @@ impl MergingReader {
                 }
             }
             let Some(index) = waiting else { return oldest.map(|(_, index)| index) };
-            if let Some(PartitionCursor { topic, .. }) = self.cursors.iter().find(|cursor| cursor.is_denied) {
-                let help = "grant the principal `Read` on the topic, or use other credentials; nothing was changed";
-                shutdown.fail(error(format!("not authorized to read topic `{topic}`"), help));
+            if let Some(error) = self.cursors.iter().find_map(PartitionCursor::failure) {
+                shutdown.fail(error);
             }
             if shutdown.is_set() {
                 return None;
             }
             self.client.poll(Duration::ZERO);
-            timeout(POLL_INTERVAL, self.cursors[index].queue.filled()).await.ok();
+            let PartitionCursor { topic, partition, queue, next, end, watch, .. } = &mut self.cursors[index];
+            watch.observe(topic, *partition, *next..*end);
+            timeout(POLL_INTERVAL, queue.filled()).await.ok();
         }
     }
 
@@ -258,7 +263,7 @@ impl PartitionCursor {
 
     /// The timestamp of the next record, if it has been fetched and is before the end offset.
     fn time(&mut self) -> Option<i64> {
-        while self.time.is_none() && self.next < self.end {
+        while self.time.is_none() && self.next < self.end && self.error.is_none() {
             let Some(record) = self.records.get(self.index) else {
                 (self.records, self.index) = (self.queue.take(BATCH_SIZE), 0);
                 if self.records.len() == 0 {
@@ -266,22 +271,28 @@ impl PartitionCursor {
                 }
                 continue;
             };
-            match record.error() {
-                // The remaining offsets before the end were deleted or are transaction markers.
-                None if record.offset() >= self.end => {
-                    self.next = self.end;
-                    return None;
-                }
-                None => {
-                    self.time = Some(record.timestamp().unwrap_or_default());
-                    continue;
-                }
-                Some(RDKafkaErrorCode::PartitionEOF) => self.next = self.next.max(record.offset()),
-                Some(RDKafkaErrorCode::TopicAuthorizationFailed) => self.is_denied = true,
-                Some(code) => tracing::warn!(topic = self.topic, "{code}"),
+            match InRange::of(record.offset(), record.error(), Some(self.end)) {
+                Ok(InRange::Record) => self.time = Some(record.timestamp().unwrap_or_default()),
+                Ok(InRange::CaughtUp) => (self.next, self.index) = (self.next.max(record.offset()), self.index + 1),
+                // The record stays, because the end may be advanced.
+                Ok(InRange::PastEnd) => self.next = self.end,
+                Err(error) => self.error = Some(error),
             }
-            self.index += 1;
         }
         self.time
+    }
+
+    fn failure(&self) -> Option<ServiceError> {
+        let Self { topic, partition, next, .. } = self;
+        Some(match self.error.as_ref()? {
+            KafkaError::MessageConsumption(RDKafkaErrorCode::TopicAuthorizationFailed) => error(
+                format!("not authorized to read topic `{topic}`"),
+                "grant the principal `Read` on the topic, or use other credentials; nothing was changed",
+            ),
+            cause => error(
+                format!("cannot read {topic}[{partition}] at offset {next}: {cause}"),
+                "check the topic, and run the command again; the unfinished step has changed nothing",
+            ),
+        })
     }
 }

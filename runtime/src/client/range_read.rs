@@ -1,7 +1,8 @@
 //! Reads ranges of offsets outside a group, for every check that searches a topic. It blocks.
 //!
 //! A read that succeeds is complete. It waits for open transactions, and fails on any error of a fetch, if a partition has
-//! no leader, and if it is cancelled.
+//! no leader, and if it is cancelled. The reader of the admin commands, which merges partitions by time, treats each
+//! fetch in the same way, through [`InRange`].
 
 use std::sync::Arc;
 use std::thread;
@@ -37,6 +38,16 @@ pub(crate) struct RangeRecord<'r> {
     pub(crate) key: Option<&'r [u8]>,
     pub(crate) value: Option<&'r [u8]>,
     pub(crate) headers: Option<Headers<'r>>,
+}
+
+/// What a fetched element means for a read that ends at some offset.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum InRange {
+    Record,
+    /// The read has caught up with the last stable offset, which is that of the element.
+    CaughtUp,
+    /// A record at or after the end. The offsets that are left before the end were deleted, or are transaction markers.
+    PastEnd,
 }
 
 /// What the visitor of a record or an error wants from its range.
@@ -108,6 +119,18 @@ pub(crate) fn read(
     }
 }
 
+impl InRange {
+    /// Any error fails the read, because the client retries those that are transient without reporting them.
+    pub(crate) fn of(offset: i64, error: Option<RDKafkaErrorCode>, end: Option<i64>) -> KafkaResult<Self> {
+        match error {
+            None if end.is_some_and(|end| offset >= end) => Ok(Self::PastEnd),
+            None => Ok(Self::Record),
+            Some(RDKafkaErrorCode::PartitionEOF) => Ok(Self::CaughtUp),
+            Some(code) => Err(KafkaError::MessageConsumption(code)),
+        }
+    }
+}
+
 impl OffsetRange<'_> {
     fn is_read(&self) -> bool {
         self.end.is_some_and(|end| self.next.unwrap_or_default() >= end)
@@ -119,13 +142,11 @@ impl OffsetRange<'_> {
         fetched: Result<RangeRecord<'_>, RDKafkaErrorCode>,
         visit: impl FnOnce(KafkaResult<RangeRecord<'_>>) -> KafkaResult<Next>,
     ) -> KafkaResult<()> {
-        let (next, wanted) = match fetched {
-            Err(RDKafkaErrorCode::PartitionEOF) => {
-                (offset, if self.end.is_some() { Next::Continue } else { Next::Stop })
-            }
-            Err(code) => (0, visit(Err(KafkaError::MessageConsumption(code))).map(|_| Next::Stop)?),
-            Ok(_) if self.end.is_some_and(|end| offset >= end) => (offset, Next::Stop),
-            Ok(record) => (offset + 1, visit(Ok(record))?),
+        let (next, wanted) = match InRange::of(offset, fetched.as_ref().err().copied(), self.end) {
+            Ok(InRange::Record) => (offset + 1, visit(fetched.map_err(KafkaError::MessageConsumption))?),
+            Ok(InRange::CaughtUp) if self.end.is_some() => (offset, Next::Continue),
+            Ok(InRange::CaughtUp | InRange::PastEnd) => (offset, Next::Stop),
+            Err(error) => (0, visit(Err(error)).map(|_| Next::Stop)?),
         };
         self.next = self.next.max(Some(next));
         if wanted == Next::Stop {

@@ -58,7 +58,7 @@ impl QuietContext {
 }
 
 /// Starts to fetch these partitions, each from its offset and into a queue of its own. A long read passes its `prefetch`.
-pub(crate) fn assign_queues<'t>(
+pub(super) fn assign_queues<'t>(
     client: &Arc<StandaloneConsumer>,
     starts: impl IntoIterator<Item = (&'t str, i32, Offset)>,
     prefetch: Option<&Prefetch>,

@@ -20,7 +20,7 @@ const ATTRIBUTES: usize = 21;
 const GZIP: u8 = 1;
 
 #[derive(Clone, Copy)]
-pub(super) enum Tampering {
+pub(crate) enum Tampering {
     /// The group's leader assigns this partition to no member.
     Unassigned(i32),
     /// The batch at an offset of a partition claims to be compressed.
@@ -29,21 +29,21 @@ pub(super) enum Tampering {
     Leaderless(&'static str),
 }
 
-pub(super) struct TamperingRelay {
+pub(crate) struct TamperingRelay {
     /// The bootstrap server for clients.
-    pub(super) address: String,
+    pub(crate) address: String,
     tampering: Arc<Mutex<Option<Tampering>>>,
 }
 
 impl TamperingRelay {
-    pub(super) fn start(broker: String, tampering: Tampering) -> Self {
+    pub(crate) fn start(broker: String, tampering: Tampering) -> Self {
         let tampering = Arc::new(Mutex::new(Some(tampering)));
         let shared = Arc::clone(&tampering);
         let server = MockServer::start_raw(move |client| serve(client, &broker, &shared));
         Self { address: server.address.to_string(), tampering }
     }
 
-    pub(super) fn lift(&self) {
+    pub(crate) fn lift(&self) {
         *self.tampering.lock().expect("the lock is not poisoned") = None;
     }
 }

@@ -2,21 +2,19 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use auth::kafka::ClientConfig;
-use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::error::KafkaError;
 use rdkafka::topic_partition_list::Offset;
 use tokio::task::spawn_blocking;
 
 use super::extents;
 use super::store::ChangeSink;
+use crate::client::follower::{Followed, Follower};
 use crate::client::prefetch::Prefetch;
-use crate::client::standalone::{QuietContext, StandaloneConsumer, assign_queues, with_small_fetches};
-use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::client::standalone::{QuietContext, with_small_fetches};
+use crate::librdkafka::TopicId;
 use crate::streams::operator::global_table::follow::join_blocking;
-
-const BATCH_SIZE: usize = 1000;
 
 /// A boxed future, which keeps the traits below dyn-compatible.
 pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -82,41 +80,29 @@ impl ChangelogSource for KafkaChangelogs {
         let config = self.config.clone();
         Box::pin(join_blocking(spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
-            let starts = from.iter().map(|&(topic, next)| (topic, partition, Offset::Offset(next)));
-            let queues = assign_queues(&client, starts, Some(&Prefetch::within(&config)))?;
-            let stream =
-                |(queue, (topic, _))| Box::new(FetchedChangelog { client: Arc::clone(&client), topic, queue }) as _;
-            Ok(queues.into_iter().zip(from).map(stream).collect())
+            let starts: Vec<_> = from.iter().map(|&(topic, next)| (topic, partition, Offset::Offset(next))).collect();
+            let followers = Follower::start(&client, &starts, Some(&Prefetch::within(&config)))?;
+            Ok(followers.into_iter().map(|follower| Box::new(follower) as _).collect())
         })))
     }
 }
 
-/// The fetch queue of one partition of a changelog.
-struct FetchedChangelog {
-    client: Arc<StandaloneConsumer>,
-    topic: &'static str,
-    queue: PartitionQueue,
-}
-
-impl ChangelogStream for FetchedChangelog {
+impl ChangelogStream for Follower {
     fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64> {
-        self.client.poll(Duration::ZERO);
-        let (batch, mut next) = (self.queue.take(BATCH_SIZE), None);
-        for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
-            match record.error() {
-                None => {
+        let mut next = None;
+        for followed in Self::take(self)?.iter() {
+            match followed {
+                Followed::Record(record) => {
                     visit(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
                     next = Some(record.offset() + 1);
                 }
-                // This event has the last stable offset: the end of the partition, excluding open transactions.
-                Some(RDKafkaErrorCode::PartitionEOF) => next = next.max(Some(record.offset())),
-                Some(code) => tracing::warn!(topic = self.topic, "{code}"),
+                Followed::End(end) => next = next.max(Some(end)),
             }
         }
         next
     }
 
     fn filled(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.queue.filled())
+        Box::pin(Self::filled(self))
     }
 }

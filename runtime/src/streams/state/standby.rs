@@ -11,9 +11,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use auth::kafka::ClientConfig;
-use rdkafka::consumer::Consumer as _;
-use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::error::KafkaError;
+use rdkafka::topic_partition_list::Offset;
 
 use super::changelog_reader::LogExtent;
 use super::disk::checkpoint::Sealed;
@@ -23,9 +22,10 @@ use super::local::{position_of, service_error};
 use super::restore::{ClusterChangelogs, RestorePositions, ids, of_store};
 use super::rewrite_start;
 use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
+use crate::client::follower::{Followed, FollowedBatch, Follower};
 use crate::client::prefetch::Prefetch;
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
-use crate::librdkafka::{Batch, PartitionQueue, TopicId};
+use crate::librdkafka::TopicId;
 use crate::record::error::Chain;
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
@@ -33,7 +33,6 @@ use crate::streams::erased::StateType;
 use crate::streams::operator::global_table::follow::count;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-const BATCH_SIZE: usize = 1000;
 /// The pause between polls while no changes arrive.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const METADATA_INTERVAL: Duration = Duration::from_secs(30);
@@ -214,10 +213,8 @@ struct StandbyFollower {
 }
 
 struct FollowedLog {
-    topic: &'static str,
+    follower: Follower,
     id: TopicId,
-    partition: i32,
-    queue: PartitionQueue,
     /// Whether the changelog is being searched for schemas. Meanwhile the replica stays at the first unreadable value.
     is_searching: bool,
 }
@@ -229,10 +226,9 @@ impl StandbyFollower {
         topics: &[&'static str],
     ) -> Result<Result<Self, ServiceError>, KafkaError> {
         let client = Arc::new(QuietContext::consumer(config)?);
-        let prefetch = Prefetch::within(config);
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
-        let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
+        let mut starts = Vec::new();
         let extents = replicas.extents(&client, topics, count)?;
         let mut slots = replicas.slots();
         slots.record_response();
@@ -249,16 +245,14 @@ impl StandbyFollower {
             for topic in topics {
                 let mark = replica.positions.iter().find(|(of, _)| of == topic);
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
-                all.add_partition_offset(topic, partition, next)?;
-                let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
-                prefetch.add(&queue);
-                let id = ids.get(*topic).copied().unwrap_or_default();
-                logs.push(FollowedLog { topic, id, partition, queue, is_searching: false });
+                starts.push((*topic, partition, next));
             }
         }
         drop(slots);
-        client.assign(&all)?;
-        Ok(Ok(Self { client, logs, count, generation }))
+        let logs = Follower::start(&client, &starts, Some(&Prefetch::within(config)))?.into_iter().map(|follower| {
+            FollowedLog { id: ids.get(follower.topic).copied().unwrap_or_default(), follower, is_searching: false }
+        });
+        Ok(Ok(Self { logs: logs.collect(), client, count, generation }))
     }
 
     /// Returns when the set of standby partitions changes, or when a search for schemas has ended.
@@ -268,23 +262,20 @@ impl StandbyFollower {
             self.client.poll(Duration::ZERO);
             let mut has_received = false;
             for log in &mut self.logs {
-                let batch = log.queue.take(BATCH_SIZE);
-                if batch.len() == 0 {
-                    continue;
-                }
+                let Some(batch) = log.follower.take() else { continue };
                 has_received = true;
                 let mut slots = replicas.slots();
                 if slots.generation != self.generation {
                     return Ok(());
                 }
-                let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition) else { continue };
+                let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.follower.partition) else { continue };
                 match replica.put(log, &batch) {
-                    Ok(true) if replica.state.is_misread(log.topic) => return replica.restart(replicas, log),
+                    Ok(true) if replica.state.is_misread(log.follower.topic) => return replica.restart(replicas, log),
                     Ok(true) if log.is_searching => return Ok(()),
                     Ok(_) => {}
                     Err(error) => {
                         // Closing the replica's files can block, so release the lock that an assignment needs first.
-                        let faulty = slots.of.remove(&log.partition);
+                        let faulty = slots.of.remove(&log.follower.partition);
                         drop(slots);
                         drop(faulty);
                         return Err(error);
@@ -297,7 +288,7 @@ impl StandbyFollower {
             thread::sleep(POLL_INTERVAL);
             if refreshed_at.elapsed() > METADATA_INTERVAL && !self.logs.is_empty() {
                 refreshed_at = Instant::now();
-                if let Ok(count) = count(&self.client, self.logs[0].topic) {
+                if let Ok(count) = count(&self.client, self.logs[0].follower.topic) {
                     replicas.slots().record_response();
                     if count != self.count {
                         return Ok(());
@@ -330,14 +321,14 @@ impl Replica {
     /// Empties the replica, which then reads its changelogs again with the schemas and identities found so far.
     fn restart(&mut self, replicas: &StandbyReplicas, log: &FollowedLog) -> Result<(), ServiceError> {
         self.state.discard_disks();
-        *self = Self::new(self.state.restarted(log.topic), RestorePositions::new());
+        *self = Self::new(self.state.restarted(log.follower.topic), RestorePositions::new());
         let Some(directory) = &replicas.cluster.directory else { return Ok(()) };
-        self.state.open_disks(directory, log.partition, &[]).map(drop).map_err(ServiceError::Disk)
+        self.state.open_disks(directory, log.follower.partition, &[]).map(drop).map_err(ServiceError::Disk)
     }
 
     /// Applies a batch. Returns whether the end of the changelog, or of a search for schemas, has been reached.
-    fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<bool, ServiceError> {
-        let FollowedLog { topic, id, .. } = *log;
+    fn put(&mut self, log: &mut FollowedLog, batch: &FollowedBatch) -> Result<bool, ServiceError> {
+        let (topic, id) = (log.follower.topic, log.id);
         let index = self.positions.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
             self.positions.push((topic, ChangelogPosition { topic: id, next: 0 }));
             self.positions.len() - 1
@@ -345,9 +336,9 @@ impl Replica {
         let (next, mut is_at_end) = (&mut self.positions[index].1.next, false);
         let incompatible = self.incompatible.entry(topic).or_default();
         of_store(&mut self.state, topic, |store| {
-            for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                match record.error() {
-                    None => {
+            for followed in batch.iter() {
+                match followed {
+                    Followed::Record(record) => {
                         let (key, time) = (record.key().unwrap_or_default(), record.timestamp().unwrap_or_default());
                         if log.is_searching {
                             let start = rewrite_start::offset(key, record.value(), Some(id));
@@ -364,9 +355,8 @@ impl Replica {
                             Err(_) => (*next, log.is_searching) = (record.offset(), true),
                         }
                     }
-                    Some(RDKafkaErrorCode::PartitionEOF) if log.is_searching => self.searched.push(topic),
-                    Some(RDKafkaErrorCode::PartitionEOF) => (*next, is_at_end) = (record.offset().max(*next), true),
-                    Some(code) => tracing::warn!(topic, "{code}"),
+                    Followed::End(_) if log.is_searching => self.searched.push(topic),
+                    Followed::End(end) => (*next, is_at_end) = (end.max(*next), true),
                 }
             }
             Ok(())

@@ -10,14 +10,13 @@ use std::time::{Duration, Instant};
 
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaResult;
-use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::ends::{Ends, Snapshot};
 use super::plan::Plan;
+use crate::client::follower::{Followed, Follower};
 use crate::client::standalone::StandaloneConsumer;
 use crate::engine::{Failure, RawRecord};
-use crate::record::owned::OwnedRecord;
 use crate::schema::topic_schemas::SideSchemas;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
@@ -45,6 +44,8 @@ pub(super) struct PeerReader {
     /// time counts once the wall clock has passed it, as in the task that processes the record.
     ahead: HashMap<&'static str, i64>,
     round: Option<Round>,
+    /// The partitions of the round that are still being read.
+    followers: Vec<Follower>,
     started_at: Option<Instant>,
     fetch_schema: FetchSchema,
     /// The schemas that were requested, each with its topic.
@@ -62,7 +63,17 @@ struct Round {
 impl PeerReader {
     pub(super) fn new(fetch_schema: FetchSchema) -> Self {
         let (times, read, tails, ahead, requested) = Default::default();
-        Self { times, read, tails, ahead, round: None, started_at: None, fetch_schema, requested }
+        Self {
+            times,
+            read,
+            tails,
+            ahead,
+            round: None,
+            followers: Vec::new(),
+            started_at: None,
+            fetch_schema,
+            requested,
+        }
     }
 
     pub(super) fn is_reading(&self) -> bool {
@@ -70,7 +81,12 @@ impl PeerReader {
     }
 
     /// Starts to read the partitions that have new settled records, if a task needs them and a round is due.
-    pub(super) fn begin(&mut self, client: &StandaloneConsumer, ends: &Ends, snapshot: &Snapshot) -> KafkaResult<()> {
+    pub(super) fn begin(
+        &mut self,
+        client: &Arc<StandaloneConsumer>,
+        ends: &Ends,
+        snapshot: &Snapshot,
+    ) -> KafkaResult<()> {
         let limits = ends.declared.limits;
         let interval = ROUND.max(Duration::from_millis(limits.producer_delay.unsigned_abs()));
         let is_due = self.round.is_none() && self.started_at.is_none_or(|started_at| started_at.elapsed() >= interval);
@@ -78,19 +94,18 @@ impl PeerReader {
         for (topic, time) in self.ahead.extract_if(|_, time| *time <= written_by) {
             advance(&mut self.times, topic, time);
         }
-        let (sources, mut moved, mut assignment) =
-            (ends.take_wanted_peers(), HashMap::new(), TopicPartitionList::new());
+        let (sources, mut moved, mut starts) = (ends.take_wanted_peers(), HashMap::new(), Vec::new());
         for topic in sources.keys().copied() {
             for (partition, end) in (0..).zip(snapshot.settled.get(topic).into_iter().flatten()) {
                 if let Some(end) = end.filter(|end| *end > 0 && self.read.get(&(topic, partition)) != Some(end)) {
                     let tail = self.tails.get(&(topic, partition)).copied().unwrap_or(TAIL);
-                    assignment.add_partition_offset(topic, partition, Offset::Offset((end - tail).max(0)))?;
+                    starts.push((topic, partition, Offset::Offset((end - tail).max(0))));
                     moved.insert((topic, partition), end);
                 }
             }
         }
         if !moved.is_empty() {
-            client.assign(&assignment)?;
+            self.followers = Follower::start(client, &starts, None)?;
             let round = Round { sources, ends: moved, limit: written_by.saturating_add(limits.clock_skew) };
             (self.round, self.started_at) = (Some(round), Some(Instant::now()));
         }
@@ -99,16 +114,14 @@ impl PeerReader {
 
     /// Polls the client, and takes the records that have arrived.
     pub(super) fn poll(&mut self, client: &StandaloneConsumer) -> KafkaResult<()> {
-        while let Some(polled) = client.poll(Duration::ZERO) {
-            if let Ok(message) = polled
-                && self.receive(&message)
-            {
+        while client.poll(Duration::ZERO).is_some() {}
+        for mut follower in std::mem::take(&mut self.followers) {
+            if self.finish(&mut follower) {
                 let mut finished = TopicPartitionList::new();
-                finished.add_partition(message.topic(), message.partition());
+                finished.add_partition(follower.topic, follower.partition);
                 client.incremental_unassign(&finished)?;
-            }
-            if self.is_over() {
-                break;
+            } else {
+                self.followers.push(follower);
             }
         }
         let is_over = self.is_over();
@@ -117,7 +130,19 @@ impl PeerReader {
             let tail = self.tails.entry(tp).or_insert(TAIL);
             *tail = tail.saturating_mul(TAIL_GROWTH).min(end.max(TAIL));
         }
+        self.followers.clear();
         client.unassign()
+    }
+
+    /// Takes the records of a partition, and returns whether the last one was among them.
+    fn finish(&mut self, follower: &mut Follower) -> bool {
+        let topic = follower.topic;
+        let mut batches = std::iter::from_fn(|| follower.take());
+        batches.any(|batch| {
+            batch
+                .iter()
+                .any(|it| matches!(it, Followed::Record(record) if self.receive(topic, &RawRecord::fetched(record))))
+        })
     }
 
     fn is_over(&self) -> bool {
@@ -126,12 +151,12 @@ impl PeerReader {
     }
 
     /// Returns whether the record is the last one to read in its partition.
-    fn receive(&mut self, message: &BorrowedMessage<'_>) -> bool {
+    fn receive(&mut self, topic: &'static str, record: &RawRecord<'_>) -> bool {
         let Some(round) = &mut self.round else { return false };
-        let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
-        let tp = (*topic, message.partition());
+        let Some((plan, input)) = round.sources.get(topic) else { return false };
+        let tp = (topic, record.partition);
         let Some(end) = round.ends.get(&tp).copied() else { return false };
-        let time = match plan.inputs[*input].event_time(&RawRecord::from_owned(&owned(message))) {
+        let time = match plan.inputs[*input].event_time(record) {
             // The partition is read again in the next round.
             Err(Failure::UnknownSchema { schemas, id }) => {
                 if self.requested.insert((topic, id)) {
@@ -140,7 +165,7 @@ impl PeerReader {
                 self.read.remove(&tp);
                 return round.ends.remove(&tp).is_some();
             }
-            time => time.ok().flatten().filter(|_| message.offset() < end),
+            time => time.ok().flatten().filter(|_| record.offset < end),
         };
         self.read.insert(tp, end);
         if let Some(time) = time.filter(|time| *time > round.limit) {
@@ -149,25 +174,13 @@ impl PeerReader {
             self.ahead.remove(topic);
             advance(&mut self.times, topic, time);
         }
-        if message.offset() + 1 == end {
+        if record.offset + 1 == end {
             self.tails.remove(&tp);
         }
-        message.offset() + 1 >= end && round.ends.remove(&tp).is_some()
+        record.offset + 1 >= end && round.ends.remove(&tp).is_some()
     }
 }
 
 fn advance(times: &mut HashMap<&'static str, i64>, topic: &'static str, time: i64) {
     times.entry(topic).and_modify(|known| *known = time.max(*known)).or_insert(time);
-}
-
-fn owned(message: &BorrowedMessage<'_>) -> OwnedRecord {
-    let headers = message.headers().into_iter().flat_map(|headers| headers.iter());
-    OwnedRecord {
-        partition: message.partition(),
-        offset: message.offset(),
-        timestamp: message.timestamp().to_millis(),
-        key: message.key().map(<[u8]>::to_vec),
-        value: message.payload().map(<[u8]>::to_vec),
-        headers: headers.map(|header| (header.key.into(), header.value.map(<[u8]>::to_vec))).collect(),
-    }
 }

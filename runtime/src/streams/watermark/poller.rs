@@ -35,7 +35,7 @@ pub(crate) fn spawn(
         return Ok(());
     }
     // This client reads only committed records, because an aborted record must not close any window.
-    let reader = QuietContext::consumer(config).map_err(ServiceError::client)?;
+    let reader = Arc::new(QuietContext::consumer(config).map_err(ServiceError::client)?);
     let mut config = config.clone();
     // Records of an open transaction count as unread input.
     config.set("isolation.level", "read_uncommitted");
@@ -58,7 +58,7 @@ fn schema_fetcher(service: &Service) -> FetchSchema {
 struct Poller {
     client: StandaloneConsumer,
     /// The client of the [`PeerReader`], which sees only committed records.
-    reader: StandaloneConsumer,
+    reader: Arc<StandaloneConsumer>,
     topics: Vec<&'static str>,
     counts: HashMap<&'static str, i32>,
 }

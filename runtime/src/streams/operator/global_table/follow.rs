@@ -12,11 +12,10 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::{GlobalTable, Globals};
-use crate::client::decompression::DecompressionWatch;
+use crate::client::follower::{Followed, Follower};
 use crate::client::prefetch::Prefetch;
-use crate::client::standalone::{QuietContext, StandaloneConsumer, assign_queues};
+use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::{Failure, RawRecord};
-use crate::librdkafka::PartitionQueue;
 use crate::schema::registry::{Registry, RegistryError};
 use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
@@ -25,7 +24,6 @@ use crate::service::metrics::Metrics;
 use crate::service::readiness::{Need, Readiness};
 use crate::service::{Service, Shutdown};
 
-const BATCH_SIZE: usize = 1000;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the lookup of an unknown schema id is retried: a new schema reaches the followers of a registry after its
 /// leader.
@@ -102,14 +100,14 @@ impl GlobalTableFollower {
         let started = tokio::task::spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
             let count = count(&client, topic)?;
-            let starts = (first..count).map(|partition| (topic, partition, Offset::Beginning));
-            let queues = assign_queues(&client, starts, Some(&Prefetch::within(&config)))?;
-            Ok((client, queues, count))
+            let starts: Vec<_> = (first..count).map(|partition| (topic, partition, Offset::Beginning)).collect();
+            let followers = Follower::start(&client, &starts, Some(&Prefetch::within(&config)))?;
+            Ok((client, followers, count))
         });
-        let (client, queues, count) = join_blocking(started).await?;
+        let (client, followers, count) = join_blocking(started).await?;
         self.table().writer().partitions = Some(count);
-        for queue in queues {
-            tokio::spawn(self.clone().partition(Arc::clone(&client), queue));
+        for follower in followers {
+            tokio::spawn(self.clone().partition(follower));
         }
         Ok((client, count))
     }
@@ -132,21 +130,18 @@ impl GlobalTableFollower {
         }
     }
 
-    async fn partition(mut self, client: Arc<StandaloneConsumer>, queue: PartitionQueue) {
-        let mut decompression = DecompressionWatch::default();
+    async fn partition(mut self, mut follower: Follower) {
+        follower.report_stalls(Arc::clone(&self.readiness));
         while !self.shutdown.is_set() {
-            client.poll(Duration::ZERO);
-            let mut batch = queue.take(BATCH_SIZE);
-            decompression.filter(self.table().schemas.topic, &mut batch, &self.readiness);
-            for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                match record.error() {
-                    None => self.put(&RawRecord::fetched(record)).await,
-                    Some(RDKafkaErrorCode::PartitionEOF) => self.mapping = None,
-                    Some(code) => tracing::warn!(topic = self.table().schemas.topic, "{code}"),
+            let Some(batch) = follower.take() else {
+                timeout(POLL_INTERVAL, follower.filled()).await.ok();
+                continue;
+            };
+            for followed in batch.iter() {
+                match followed {
+                    Followed::Record(record) => self.put(&RawRecord::fetched(record)).await,
+                    Followed::End(_) => self.mapping = None,
                 }
-            }
-            if batch.len() == 0 {
-                timeout(POLL_INTERVAL, queue.filled()).await.ok();
             }
         }
     }
