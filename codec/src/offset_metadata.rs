@@ -90,8 +90,14 @@ impl PendingResults {
         Some(if holder.starts_with(ROWS) {
             format!("{holder} would stay in topic `{topic}` without their updates and deletions")
         } else {
-            format!("the results that {holder} has held back would never reach topic `{topic}`")
+            Self::held_back_reason(topic, holder)
         })
+    }
+
+    /// Why a flow must not lose this holder of results for `topic`.
+    #[doc(hidden)]
+    pub fn held_back_reason(topic: &str, holder: &str) -> String {
+        format!("the results that {holder} has held back would never reach topic `{topic}`")
     }
 
     /// Tells the user how to start the flow without a migration. Both suggested commands replace the metadata.

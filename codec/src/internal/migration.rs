@@ -8,12 +8,14 @@
 //! * `emptying`: the stores that start empty, by themselves or under `--force`.
 //! * `returning`: the stores of removed stages that come back.
 //! * `window`: the edits of tumbling and hopping windows.
+//! * `effect`: the lines of a report.
 
 mod fields;
 mod derivation;
 mod emptying;
 mod returning;
 mod window;
+mod effect;
 
 use std::collections::BTreeSet;
 
@@ -23,6 +25,7 @@ use super::description;
 use crate::admin::Operation;
 use crate::state_identity::{CLOSED_UNTIL, Dependency, DependencyKind, IncompatibleEdit, StateIdentity};
 pub use derivation::{Derivation, SinkChanges};
+pub use effect::Effect;
 pub use emptying::{Force, shared_retractions};
 pub use fields::{FieldChange, Verb, compares, field_changes, field_sources};
 pub use returning::Returning;

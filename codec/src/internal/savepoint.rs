@@ -9,10 +9,12 @@
 //!
 //! The side of the command is here too, because the CLI and the admin commands of a service share it:
 //!
+//! * `driver`: the sequence of its steps.
 //! * `cluster`: what it needs from the cluster.
 //! * `lease`: keeps an instruction alive.
 //! * `drain`: decides what is requested.
 
+mod driver;
 mod cluster;
 mod lease;
 mod drain;
@@ -21,7 +23,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 pub use cluster::{GroupTopics, INTERNAL_SUFFIXES, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
-pub use drain::{Backlog, Drain, Step, drain, empty_group, next_step};
+pub use drain::{Backlog, Drain, Step, drain, next_step};
+pub use driver::{Claimed, Drained, Paused, SavepointNotice};
 pub use lease::Lease;
 
 use crate::flow_record::FlowRecord;
@@ -48,25 +51,6 @@ pub fn flow_digest(flow: &FlowRecord, mut identities: Vec<Vec<u8>>, mut internal
     internal.dedup();
     let record = FlowRecord { prefix: String::new(), ..flow.clone() }.to_bytes();
     crate::offset_metadata::hash(&[record, identities.concat(), internal.join(" ").into_bytes()].concat())
-}
-
-/// What a command prints before a drain.
-pub fn pausing_notice(name: &str) -> String {
-    format!("pausing the sources of `{name}`, and draining its internal topics")
-}
-
-/// What a command prints after a drain.
-pub fn paused_notice(name: &str) -> String {
-    format!("`{name}` is paused at a savepoint")
-}
-
-/// What a command prints if the instances have not followed it.
-pub fn unanswered_notice(name: &str, processor_group: &str) -> String {
-    format!(
-        "continuing without a savepoint, because not all instances of `{name}` have answered. Unless they have just \
-         stopped, they need release 0.3.0 or later, and both they and this command need Read on group `{}`",
-        group(processor_group)
-    )
 }
 
 /// What the command that has the [`Lease`] wants from the instances.

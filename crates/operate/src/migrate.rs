@@ -17,12 +17,10 @@ mod process;
 mod settings;
 
 use std::cmp::Reverse;
-use std::sync::atomic::Ordering;
 
-use codec::internal::migration::{Force, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
+use codec::internal::migration::{Effect, Force, MigrateRequest, MigratedStore, SinkChanges, WindowChange};
 use codec::partial_aggregate::MARK;
 use launch::folder::Project as StateFolder;
-use launch::supervisor::Action;
 use provision::Plan;
 use provision::plan::Notice;
 use records::Record;
@@ -32,14 +30,14 @@ use topology::internal::ir::Service;
 
 pub use self::paths::PathMigration;
 use self::process::MigratorProcess;
-use crate::event::{Event, Observer};
+use crate::event::Observer;
 use crate::failure::Failure;
 use crate::log::backlog;
 use crate::operations::context::ClusterContext;
-use crate::operations::processes;
 use crate::operations::program::ServiceProgram;
 use crate::pause::{self, ChangeOptions};
-use crate::{FORMAT_VERSION, interrupt, savepoint};
+use crate::savepoint::{self, Drain, ProcessorInstances};
+use crate::{FORMAT_VERSION, interrupt};
 
 /// The report of `topology migrate`.
 #[derive(Debug, Serialize)]
@@ -198,9 +196,8 @@ impl<'a> ProcessorMigration<'a> {
         // The report of its base usually has the only line of a derived store.
         let others = prepared.stores.iter().filter(|store| store.verbs.len() > 1);
         let lines: Vec<String> = others.flat_map(|store| store.verbs.clone()).collect();
-        prepared
-            .stores
-            .retain(|store| !matches!(&store.verbs[..], [line] if line.contains(": derive") && lines.contains(line)));
+        let is_repeated = |line: &String| matches!(Effect::of(line), Effect::Derive { .. }) && lines.contains(line);
+        prepared.stores.retain(|store| !matches!(&store.verbs[..], [line] if is_repeated(line)));
         prepared.stores.extend(abandoned::reports(plan, prepared.program.service));
         Ok((!prepared.stores.is_empty()).then_some(prepared))
     }
@@ -239,58 +236,37 @@ impl<'a> ProcessorMigration<'a> {
 
     /// Migrates the processor, and starts the instances of `topology up` again.
     pub fn run(&self, observer: &dyn Observer) -> Result<(), Failure> {
-        let stopped = self.stop_and_convert(observer)?;
-        self.control(Action::Start, &stopped, observer)
+        self.convert(observer)?.start()
     }
 
     /// Migrates the processor, and returns the instances of `topology up` that it has stopped. After a failure they
     /// continue, unless they have not followed the savepoint: their executable is already the new build.
     pub fn stop_and_convert(&self, observer: &dyn Observer) -> Result<Vec<String>, Failure> {
-        let name = self.processor();
-        let migrator = self.start(MigrateRequest { force: self.force, dry_run: false }, observer)?;
-        let savepoint = savepoint::reach(self.context, name, savepoint::Drain::IfPossible, observer)?;
-        self.require_no_partial_aggregates()?;
-        let group = self.context.group(name)?;
-        if savepoint.is_group_empty() {
-            let instances = pause::supervised(self.context, &group)?;
-            let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
-            self.drop_stages()?;
-            migrator.finish()?;
-            let stopped = self.control(Action::Stop, &instances, observer);
-            savepoint.retire_other_flows(&self.program);
-            return stopped.map(|()| instances);
-        }
-        if !group.status.consumers.is_empty() && pause::supervised(self.context, &group)?.is_empty() {
-            observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
-        }
-        let (group, signal) = interrupt::orderly(observer, |stop| {
-            pause::wait_for_external_members(self.context, name, observer, || stop.load(Ordering::Relaxed))
-        })?;
-        let (Some(group), None) = (group?, signal) else {
-            return Err(
-                Failure::interrupt(signal.unwrap_or("a signal")).help(format!("the state of `{name}` is unchanged"))
-            );
-        };
-        let instances = pause::supervised(self.context, &group)?;
-        let instances: Vec<String> = instances.into_iter().map(|process| process.name).collect();
-        self.control(Action::Stop, &instances, observer)?;
-        let converted = pause::wait_until_empty(self.context, &group).and_then(|()| {
-            self.require_no_partial_aggregates()?;
-            self.drop_stages()?;
-            migrator.finish().inspect(|_| savepoint.retire_other_flows(&self.program))
-        });
-        converted.map(|_| instances).map_err(|failure| {
-            let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
-            failure.help(format!(
-                "{remedy}. Either all stores of `{name}` were migrated or none. It stays stopped until you start it, for \
-                 example with `topology up`"
-            ))
-        })
+        Ok(self.convert(observer)?.stopped)
     }
 
-    fn control(&self, action: Action, instances: &[String], observer: &dyn Observer) -> Result<(), Failure> {
-        let Some(folder) = self.context.folder.as_ref().filter(|_| !instances.is_empty()) else { return Ok(()) };
-        processes::control(folder, action, instances, observer).map(drop)
+    fn convert<'o>(&'o self, observer: &'o dyn Observer) -> Result<ProcessorInstances<'o>, Failure> {
+        let name = self.processor();
+        let migrator = self.start(MigrateRequest { force: self.force, dry_run: false }, observer)?;
+        let mut instances = ProcessorInstances::find(self.context, &self.program, observer)?;
+        let drained = savepoint::reach(self.context, name, Drain::IfPossible, observer)?;
+        self.require_no_partial_aggregates()?;
+        let stop = || instances.stop_all().and_then(|()| self.require_no_partial_aggregates());
+        let written = drained.stop_remaining(stop).and_then(|paused| {
+            self.drop_stages()?;
+            migrator.finish().map(|_| paused)
+        });
+        match written {
+            Ok(paused) => instances.replace(paused).map(|()| instances),
+            Err(failure) if instances.have_exited => {
+                let remedy = failure.remedy().unwrap_or("run the command again").to_owned();
+                Err(failure.help(format!(
+                    "{remedy}. Either all stores of `{name}` were migrated or none. It stays stopped until you start it, \
+                     for example with `topology up`"
+                )))
+            }
+            Err(failure) => Err(failure),
+        }
     }
 
     fn start<'o>(

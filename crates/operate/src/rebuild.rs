@@ -27,7 +27,7 @@ use crate::failure::Failure;
 use crate::operations::context::{ClusterContext, Group};
 use crate::operations::program::{Progress, ServiceProgram};
 use crate::pause::{self, ChangeOptions};
-use crate::savepoint::{self, Savepoint};
+use crate::savepoint::{self, Drained};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// A rebuild that has not started yet.
@@ -174,12 +174,12 @@ impl<'a> Rebuild<'a> {
                             .help("upgrade it to this release")
                     })?;
                     let replace = || (handshake.confirm() && receive().1).then_some(is_deployed);
-                    return backfill::swap((context, program), options, || handshake.is_closed(), replace);
+                    return backfill::swap((context, program), options, replace);
                 }
                 let savepoint = if needs_savepoint(topology, program.service) {
-                    savepoint::pause(context, name, options.observer)?
+                    savepoint::drain(context, name, options.observer)?
                 } else {
-                    Savepoint::default()
+                    Drained::default()
                 };
                 let group = pause::wait_for_external_members(context, name, options.observer, || handshake.is_closed());
                 let Some(group) = group? else { return Ok(()) };

@@ -285,6 +285,7 @@ pub mod internal {
     pub use crate::resource::subject::external::check_external_schemas;
     pub use crate::resource::subject::observe::declared::declared_version;
     pub use crate::resource::subject::observe::observe_subjects;
+    pub use crate::resource::topic::diff::is_empty_state_risk;
     pub use crate::resource::topic::recreate::recreate_topics;
     pub use crate::resource::topic::risk::KEYS_MOVE;
 

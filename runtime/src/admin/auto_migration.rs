@@ -17,7 +17,7 @@ use topology_codec::internal::migration::MigrateRequest;
 use super::arguments::ROLLOUT_FLAG;
 use super::driver::Driver;
 use super::migrate::{FlowRecords, Startup, startup};
-use super::savepoint::Savepoint;
+use super::savepoint::GroupClient;
 use super::writer::StateWriter;
 use crate::client::config::transactional_config;
 use crate::client::producer::TransactionWriter;
@@ -58,7 +58,7 @@ impl RolloutSteps for AutoMigration {
             return pending().await;
         };
         service.shutdown().intercept_signal().await;
-        let drain = || Savepoint::claim(&connect(group, service)?)?.pause_last_instance();
+        let drain = || GroupClient::connect(&connect(group, service)?)?.pause_last_instance();
         let lease = exchange.is_processing().then(drain).transpose();
         if let Err(error) = &lease {
             tracing::warn!("stopping without a savepoint: {}", error.to_string().lines().next().unwrap_or_default());

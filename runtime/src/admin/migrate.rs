@@ -3,7 +3,7 @@
 //! All stores are converted in one transaction, while the group is locked. Every entry of a converted store is written
 //! again, so a restore arrives at the new state from any snapshot. Other stores and the source offsets stay as they are.
 //!
-//! [`steps`] has the sequence, for the CLI, an operator and a rollout. It uses:
+//! [`steps`] checks and writes the state, for the CLI, an operator and a rollout. It uses:
 //!
 //! * [`survey`]: finds the changelog partitions that need a migration.
 //! * [`consent`]: whether the caller may migrate them. [`conflicts`]: refuses the edits that only the CLI can migrate.
@@ -83,11 +83,10 @@ pub(super) async fn migrate(
     }
     let stores = if dry_run {
         Box::pin(requested.dry_run()).await?
-    } else if let Some(confirmed) = Box::pin(requested.confirm()).await? {
-        let paused = Box::pin(confirmed.pause()).await?;
-        Box::pin(paused.write()).await?.resume()
+    } else if caller == Caller::Cli {
+        Box::pin(requested.run_for_cli()).await?
     } else {
-        Vec::new()
+        Box::pin(requested.run()).await?
     };
     if stores.is_empty() && caller != Caller::Cli {
         note("no store needs a migration");

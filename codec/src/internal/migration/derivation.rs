@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::Migration;
+use super::{Effect, Migration};
 use crate::internal::description;
 use crate::internal::reported::{DERIVABLE, DERIVED_FROM, READS_VALUES, steps};
 use crate::state_identity::StateIdentity;
@@ -68,15 +68,10 @@ impl Derivation {
 
     /// A line of a report for each stage and setting.
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        let stages =
-            self.stages.iter().map(|stage| format!("stage `{stage}`: derive (from the rows of `{}`)", self.from));
-        let history = self.may_lose_history.then(|| "stored values that those rows do not produce: drop".to_owned());
-        stages.chain(history).chain(self.settings.iter().map(|name| Self::setting_line(name)))
-    }
-
-    /// The line for a changed setting.
-    pub fn setting_line(name: &str) -> String {
-        format!("the setting `{name}` has another value")
+        let stages = self.stages.iter().map(|stage| Effect::Derive { stage, from: &self.from });
+        let history = self.may_lose_history.then_some(Effect::DropsUnproduced);
+        let settings = self.settings.iter().map(|name| Effect::SettingChanged(name));
+        stages.chain(history).chain(settings).map(|effect| effect.to_string())
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
+use super::SavepointNotice;
 use crate::flow_record::CHANGELOG_SUFFIX;
 
 /// The ends of the names of the internal topics that a processor reads.
@@ -31,6 +32,9 @@ pub trait ProcessorGroup {
     /// The topics of the running flow.
     fn topics(&self) -> &GroupTopics;
 
+    /// Connects to the group that carries the messages.
+    fn messages(&self) -> Result<Box<dyn MessageGroup>, SavepointError>;
+
     /// Whether any instance is in the group.
     fn has_members(&self) -> Result<bool, SavepointError>;
 
@@ -42,6 +46,9 @@ pub trait ProcessorGroup {
 
     /// Whether the command must stop waiting.
     fn is_interrupted(&self) -> bool;
+
+    /// Shows a notice to the user.
+    fn notify(&self, notice: SavepointNotice);
 }
 
 /// The topics of a group. They are taken from the cluster, because a command may know only the next flow.

@@ -108,7 +108,11 @@ pub fn drain(lease: &Lease, group: &dyn ProcessorGroup) -> Result<bool, Savepoin
 /// Drains the instances, and keeps them out of their group. Returns whether the group is empty. Blocks.
 ///
 /// Instances that do not answer must be stopped by other means, so this fails if they would leave records in flight.
-pub fn empty_group(lease: Option<&Lease>, group: &dyn ProcessorGroup, need: Drain) -> Result<bool, SavepointError> {
+pub(super) fn empty_group(
+    lease: Option<&Lease>,
+    group: &dyn ProcessorGroup,
+    need: Drain,
+) -> Result<bool, SavepointError> {
     let mut watch = GroupWatch::new(group);
     let is_required = need == Drain::Required || lease.is_none();
     let is_drained = group.has_members()?

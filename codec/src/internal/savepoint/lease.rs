@@ -38,10 +38,7 @@ struct InstructionWriter {
 impl Lease {
     /// Claims the savepoint, which does not affect the instances yet. Returns `None` if the ACLs do not allow that, or
     /// if the processor has no topics. Blocks.
-    pub fn acquire(
-        messages: Box<dyn MessageGroup>,
-        group: &dyn ProcessorGroup,
-    ) -> Result<Option<Self>, SavepointError> {
+    pub(super) fn acquire(group: &dyn ProcessorGroup) -> Result<Option<Self>, SavepointError> {
         let topics = group.topics();
         let partitions = if topics.changelogs.is_empty() { first_inputs(topics) } else { topics.changelogs.clone() };
         if partitions.is_empty() {
@@ -49,7 +46,7 @@ impl Lease {
         }
         let owner = u32::try_from(RandomState::new().hash_one(0_u8) >> 32).unwrap_or_default();
         let mut writer = InstructionWriter {
-            messages,
+            messages: group.messages()?,
             offsets: end_offsets(group, partitions),
             inputs: topics.inputs.clone(),
             owner,
@@ -70,7 +67,7 @@ impl Lease {
     }
 
     /// Tells the instances that have run before never to process again, unless they have the flow with this digest.
-    pub fn retire(self, flow: Option<u32>) {
+    pub(super) fn retire(self, flow: Option<u32>) {
         // An instance that misses this still repeats its startup checks.
         self.publish(Instruction::Retire(flow)).ok();
     }

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use codec::internal::savepoint::{self, GroupTopics, ProcessorGroup as _, SavepointError};
+use codec::internal::savepoint::{
+    self, Claimed, GroupTopics, Lease, ProcessorGroup as _, SavepointError, SavepointNotice,
+};
 use launch::state::{Phase, State};
 use launch::supervisor::Action;
 use schema::internal::CollectMap as _;
@@ -20,7 +22,6 @@ use crate::internal::project::Project;
 use crate::interrupt;
 use crate::operations::context::{ClusterContext, Group};
 use crate::operations::processes;
-use crate::savepoint::Savepoint;
 use crate::savepoint::clients::{GroupClient, failed};
 
 /// Covers two waits for an idle partition with the default `max_producer_delay`.
@@ -109,15 +110,16 @@ fn drain_if_busy(
     group: &Group,
     is_interrupted: &dyn Fn() -> bool,
     observer: &dyn Observer,
-) -> Result<Option<Savepoint>, SavepointError> {
+) -> Result<Option<Lease>, SavepointError> {
     if !is_busy(context, group).map_err(failed)? {
         return Ok(None);
     }
-    observer.notify(Event::Notice(&format!("{}; Ctrl-C skips this", savepoint::pausing_notice(group.name()))));
-    let client = GroupClient::connect(context, group, is_interrupted)?;
-    let savepoint = Savepoint::claim(&client)?;
-    match savepoint.drain(&client) {
-        Ok(true) => Ok(Some(savepoint)),
+    let notice = SavepointNotice::Pausing.text(group.name(), group.id());
+    observer.notify(Event::Notice(&format!("{notice}; Ctrl-C skips this")));
+    let client = GroupClient::connect(context, group, observer, is_interrupted)?;
+    let lease = Claimed::new(&client, Duration::ZERO)?.into_lease().ok_or(SavepointError::Unanswered)?;
+    match savepoint::drain(&lease, &client) {
+        Ok(true) => Ok(Some(lease)),
         Ok(false) => Err(SavepointError::Unanswered),
         Err(_) if client.is_interrupted() => Err(SavepointError::Cluster("its drain has not ended in time".to_owned())),
         Err(error) => Err(error),

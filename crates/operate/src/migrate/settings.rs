@@ -2,7 +2,7 @@
 //!
 //! A migration runs with the settings of the manifest and of the operator's shell, but a deployment can override them.
 
-use codec::internal::migration::{Derivation, MigratedStore};
+use codec::internal::migration::{Effect, MigratedStore};
 use provision::Plan;
 use provision::plan::Notice;
 
@@ -11,7 +11,7 @@ use crate::failure::Failure;
 /// Fails if the migration has found a changed setting, and the plan shows no such edit of the manifest.
 pub(super) fn require_declared(stores: &[MigratedStore], plan: &Plan, name: &str) -> Result<(), Failure> {
     let is_planned = |setting: &str| {
-        let line = Derivation::setting_line(setting);
+        let line = Effect::SettingChanged(setting).to_string();
         plan.notices.iter().any(|notice| {
             matches!(notice, Notice::StoreChanged { processor, verbs, .. } if processor == name && verbs.contains(&line))
         })

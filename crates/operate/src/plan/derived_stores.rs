@@ -2,6 +2,7 @@
 
 use codegen::internal::services::{Store, stores};
 use provision::Plan;
+use provision::internal::is_empty_state_risk;
 use provision::plan::{Change, Notice};
 use topology::internal::compatibility::derivable_branches;
 use topology::internal::ir::Topology;
@@ -13,7 +14,7 @@ pub(super) fn remove_risks(topology: &Topology, plan: &mut Plan) {
     for store in stores(topology).iter().filter(|store| is_derived(topology, store)) {
         for step in &mut plan.steps {
             if matches!(&step.change, Change::CreateTopic(new) if new.topic.as_str() == store.changelog.as_str()) {
-                step.risks.retain(|risk| !risk.starts_with("New store"));
+                step.risks.retain(|risk| !is_empty_state_risk(risk));
             }
         }
         if let Some(position) = plan.notices.iter().position(|notice| is_repeated(notice, store, &plan.notices)) {

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::migration::{Verb, remedy};
+use codec::internal::migration::{Effect, remedy};
 use provision::Plan;
+use provision::internal::is_empty_state_risk;
 use provision::plan::{Change, Notice};
 use topology::internal::ir::{Operation, Service, Topology};
 
@@ -95,16 +96,17 @@ pub(crate) fn cannot_migrate(processor: &str, stage: &str, reason: &str) -> Fail
 /// The stages of a processor whose values include an edit only from now on.
 pub fn stages_from_now(plan: &Plan, topology: &Topology, service: &Service) -> BTreeSet<String> {
     let Some(own) = service.processor().filter(|_| !service.is_aggregate()) else { return BTreeSet::new() };
-    let is_from_now = |line: &String| [Verb::Add, Verb::Continue].iter().any(|verb| line.contains(&verb.to_string()));
+    let is_from_now = |line: &String| Effect::of(line).applies_from_now();
     let edited = plan.notices.iter().filter_map(|notice| {
         let Notice::StoreChanged { processor, stage, verbs, .. } = notice else { return None };
         (processor == service.name.as_str() && verbs.iter().any(is_from_now)).then(|| stage.clone())
     });
-    let added = plan.steps.iter().filter(|step| step.risks.iter().any(is_from_now)).filter_map(|step| {
-        let Change::CreateTopic(new) = &step.change else { return None };
-        let topics = topology.flow_topics(service);
-        let changelog = topics.iter().find(|topic| topic.name.as_str() == new.topic.as_str())?;
-        Some(own.stage(changelog.role.stage()).name.to_string())
-    });
+    let added =
+        plan.steps.iter().filter(|step| step.risks.iter().any(|risk| is_empty_state_risk(risk))).filter_map(|step| {
+            let Change::CreateTopic(new) = &step.change else { return None };
+            let topics = topology.flow_topics(service);
+            let changelog = topics.iter().find(|topic| topic.name.as_str() == new.topic.as_str())?;
+            Some(own.stage(changelog.role.stage()).name.to_string())
+        });
     edited.chain(added).collect()
 }

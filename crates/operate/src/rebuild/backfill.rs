@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::migration::Verb;
-use launch::supervisor::Action;
+use codec::internal::migration::{Effect, Verb};
 use provision::Plan;
 use provision::plan::Notice;
 use topology::internal::compatibility::BackfillScope;
@@ -16,13 +15,13 @@ use super::confirmation::Confirmation;
 use super::{Rebuild, recreated_sources};
 use crate::event::Event;
 use crate::failure::Failure;
+use crate::interrupt;
 use crate::migrate::{ProcessorMigration, StoreReport};
 use crate::operations::context::ClusterContext;
 use crate::operations::plan::source_reach;
-use crate::operations::processes;
 use crate::operations::program::ServiceProgram;
-use crate::pause::{self, ChangeOptions};
-use crate::{interrupt, savepoint};
+use crate::pause::ChangeOptions;
+use crate::savepoint::{self, Drain, ProcessorInstances};
 
 /// A backfill that has not started yet.
 #[derive(Debug)]
@@ -96,9 +95,10 @@ impl<'a> Backfill<'a> {
                 verbs: Vec::new(),
                 loses_values: false,
             });
-            store.verbs.retain(|line| {
-                let is_named = line.split([':', ' ']).next().is_some_and(|field| fields.contains(field));
-                line.ends_with(&Verb::Drop.to_string()) || !(fields.is_empty() || is_named)
+            store.verbs.retain(|line| match Effect::of(line) {
+                Effect::Field { verb: Verb::Drop, .. } | Effect::DropsUnproduced => true,
+                Effect::Field { name, .. } if fields.contains(name) => false,
+                _ => !fields.is_empty(),
             });
             let fields = if fields.is_empty() { ["all values".to_owned()].into() } else { fields };
             store.verbs.extend(fields.iter().map(|field| format!("{field}: backfill")));
@@ -135,42 +135,28 @@ pub fn missing_history(
 pub(super) fn swap(
     (context, program): (&ClusterContext, &ServiceProgram<'_>),
     ChangeOptions { restart, observer, .. }: ChangeOptions<'_>,
-    is_cancelled: impl Fn() -> bool,
     replace: impl FnOnce() -> Option<bool>,
 ) -> Result<(), Failure> {
     let name = program.service.name.as_str();
-    let group = context.group(name)?;
-    let instances: Vec<String> = pause::supervised(context, &group)?.into_iter().map(|it| it.name).collect();
-    let control = |action| match context.folder.as_ref().filter(|_| !instances.is_empty()) {
-        Some(folder) => processes::control(folder, action, &instances, observer).map(drop),
-        None => Ok(()),
-    };
-    let savepoint = savepoint::reach(context, name, savepoint::Drain::Required, observer)?;
-    let has_left = savepoint.is_group_empty();
-    if !has_left {
-        let Some(group) = pause::wait_for_external_members(context, name, observer, is_cancelled)? else {
-            return Ok(());
-        };
-        control(Action::Stop)?;
-        pause::wait_until_empty(context, &group)?;
-    }
+    let mut instances = ProcessorInstances::find(context, program, observer)?;
+    let drained = savepoint::reach(context, name, Drain::Required, observer)?;
+    let paused = drained.stop_remaining(|| instances.stop_all())?;
     let Some(is_deployed) = replace() else {
-        if !has_left {
+        if instances.have_exited {
             observer.notify(Event::Warning(&format!("`{name}` stays stopped until you start it")));
         }
         return Ok(());
     };
-    let stopped = control(Action::Stop);
     if is_deployed {
-        drop(savepoint);
+        instances.stop_supervised()?;
+        drop(paused);
     } else {
-        savepoint.retire_other_flows(program);
-        if group.status.consumers.len() > instances.len() {
+        instances.replace(paused)?;
+        if instances.had_external_members() {
             observer.notify(Event::Notice(&format!(
                 "start the new version of `{name}` unless it runs; any other has stopped"
             )));
         }
     }
-    stopped?;
-    if restart { control(Action::Start) } else { Ok(()) }
+    if restart { instances.start() } else { Ok(()) }
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
 
-use codec::internal::savepoint::{GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError};
+use codec::internal::savepoint::{
+    self, GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError, SavepointNotice,
+};
 use records::Cluster;
 use records::internal::{committed, delete_group, is_denied};
 use records::partitions::Partitions;
@@ -12,6 +14,7 @@ use records::read::Range;
 use schema::internal::CollectMap as _;
 use tokio::time::timeout;
 
+use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::operations::context::{ClusterContext, Group};
 use crate::{interrupt, log};
@@ -20,8 +23,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The group of a processor.
 pub(crate) struct GroupClient<'a> {
-    pub(super) context: &'a ClusterContext,
-    pub(super) group: &'a Group,
+    context: &'a ClusterContext,
+    group: &'a Group,
+    observer: &'a dyn Observer,
     topics: GroupTopics,
     offsets: Partitions,
     is_interrupted: &'a dyn Fn() -> bool,
@@ -33,28 +37,29 @@ struct MessageClient {
     id: String,
 }
 
-/// Connects to the group that carries the messages.
-pub(super) fn messages(cluster: &Cluster, id: String) -> Result<Box<dyn MessageGroup>, SavepointError> {
-    let offsets = Partitions::connect(cluster, Some(&id)).map_err(failed)?;
-    Ok(Box::new(MessageClient { offsets, cluster: cluster.clone(), id }))
-}
-
 impl<'a> GroupClient<'a> {
     pub(crate) fn connect(
         context: &'a ClusterContext,
         group: &'a Group,
+        observer: &'a dyn Observer,
         is_interrupted: &'a dyn Fn() -> bool,
     ) -> Result<Self, SavepointError> {
         let offsets = Partitions::connect(&context.cluster, Some(group.id())).map_err(failed)?;
         let all = context.client.topics().map_err(failed)?;
         let topics = GroupTopics::new(group.id(), &all, group.positions.keys().cloned().collect());
-        Ok(Self { context, group, topics, offsets, is_interrupted })
+        Ok(Self { context, group, observer, topics, offsets, is_interrupted })
     }
 }
 
 impl ProcessorGroup for GroupClient<'_> {
     fn topics(&self) -> &GroupTopics {
         &self.topics
+    }
+
+    fn messages(&self) -> Result<Box<dyn MessageGroup>, SavepointError> {
+        let (cluster, id) = (self.context.cluster.clone(), savepoint::group(self.group.id()));
+        let offsets = Partitions::connect(&cluster, Some(&id)).map_err(failed)?;
+        Ok(Box::new(MessageClient { offsets, cluster, id }))
     }
 
     fn has_members(&self) -> Result<bool, SavepointError> {
@@ -82,6 +87,10 @@ impl ProcessorGroup for GroupClient<'_> {
 
     fn is_interrupted(&self) -> bool {
         (self.is_interrupted)()
+    }
+
+    fn notify(&self, notice: SavepointNotice) {
+        self.observer.notify(Event::Notice(&notice.text(self.group.name(), self.group.id())));
     }
 }
 

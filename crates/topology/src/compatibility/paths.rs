@@ -17,6 +17,7 @@ pub(super) mod findings;
 use std::collections::{BTreeMap, BTreeSet};
 
 use codec::flow_record::{FlowRecord, GroupInput, Link};
+use codec::offset_metadata::PendingResults;
 use schema::internal::CollectMap as _;
 
 use self::difference::PathDifference;
@@ -219,7 +220,7 @@ impl PathChange {
     /// Whether the reason of a conflict is about held-back results that are among the losses.
     pub fn names_loss(&self, reason: &str) -> bool {
         let mut holders = self.released.values().flatten();
-        holders.any(|(topic, holder)| reason.contains(holder) && reason.ends_with(&format!("reach topic `{topic}`")))
+        holders.any(|(topic, holder)| reason.ends_with(&PendingResults::held_back_reason(topic, holder)))
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use codec::internal::migration::{FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
+use codec::internal::migration::{Effect, FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
 use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, steps};
 use codec::internal::wanted_flow::deployment_steps;
 use codec::state_identity::{DependencyKind, StateIdentity};
@@ -97,9 +97,7 @@ impl StoreChange {
     /// The lines for these fields, and for a grace period that grows from the first number of milliseconds to the second.
     pub fn lines(fields: &[FieldChange], longer_grace: Option<(u64, u64)>) -> Vec<String> {
         let line = |FieldChange { name, verb, was }: &FieldChange| {
-            let name = if name.is_empty() { "value" } else { name };
-            let was = was.as_ref().map(|was| format!(" (was `{was}`)")).unwrap_or_default();
-            format!("{name}{was}: {verb}")
+            Effect::Field { name, was: was.as_deref(), verb: *verb }.to_string()
         };
         let grace = longer_grace.map(|(_, new)| {
             format!("grace of {}: from now (closed windows stay closed)", format_duration(Duration::from_millis(new)))

@@ -1,6 +1,6 @@
-//! The steps of a migration, as states that can only follow each other: check, confirm, pause, write, resume.
+//! The steps of a migration that need the new flow: it checks the edit, reads the stores, and writes them.
 //!
-//! The old instances run until the pause. Dropping a state before the write has committed lets them continue.
+//! They take turns with the steps of the savepoint, whose sequence is in `topology_codec::internal::savepoint`.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::transaction::{LockedGroup, Size};
 use super::{conflicts, convert, not_migrated, status};
 use crate::admin::driver::{Driver, error};
 use crate::admin::replay::DerivedRows;
-use crate::admin::savepoint::Savepoint;
+use crate::admin::savepoint::GroupClient;
 use crate::admin::writer::StateRecord;
 use crate::processor::Processor;
 use crate::service::ServiceError;
@@ -33,33 +33,54 @@ pub(super) struct Requested<'d> {
     pub(super) driver: &'d Driver<MigrateRequest>,
 }
 
-/// The migration is possible and allowed, and no other command can start one.
-pub(super) struct Confirmed<'d> {
+/// The migration is possible and allowed, and has read the stores beside the running instances.
+struct Prepared<'d> {
     request: Requested<'d>,
-    /// `None` if the CLI has it.
-    savepoint: Option<Savepoint<'d, MigrateRequest>>,
-    survey: Survey,
-}
-
-/// The instances have left the group, and this process is its only member.
-pub(super) struct Paused<'d> {
-    request: Requested<'d>,
-    group: LockedGroup<'d>,
-    savepoint: Option<Savepoint<'d, MigrateRequest>>,
     ahead: Option<ReadAhead>,
     /// The records for the wanted flow, and the number of instances that were running.
     wanted: Vec<CheckpointRecord>,
     instances: usize,
 }
 
-/// The transaction has committed, unless no store was outdated.
-pub(super) struct Written<'d> {
-    savepoint: Option<Savepoint<'d, MigrateRequest>>,
-    flow: u32,
-    stores: Vec<MigratedStore>,
-}
-
 impl<'d> Requested<'d> {
+    /// Migrates the outdated stores at a savepoint of its own.
+    pub(super) async fn run(self) -> Result<Vec<MigratedStore>, ServiceError> {
+        if self.check().await?.outdated.is_empty() {
+            return Ok(Vec::new());
+        }
+        let driver = self.driver;
+        let client = GroupClient::connect(driver)?;
+        let claimed = client.claim()?;
+        // The command that held the savepoint may have migrated the state.
+        let survey = self.check().await?;
+        if survey.outdated.is_empty() {
+            return Ok(Vec::new());
+        }
+        let prepared = self.prepare(survey).await?;
+        let drained = client.run(|group| claimed.empty_group(group, Drain::IfPossible))?;
+        let paused = drained.stop_remaining(|| driver.require_inactive_group())?;
+        let group = prepared.lock()?;
+        let Requested { processor, force, .. } = &prepared.request;
+        if *force != Force::StoresAndRecords {
+            client.require_no_abandoned_records(&processor.application.own_topics)?;
+        }
+        let flow = processor.flow_digest();
+        let stores = Box::pin(prepared.write(group)).await?;
+        if !stores.is_empty() {
+            block_in_place(|| paused.resume(Some(flow)));
+        }
+        Ok(stores)
+    }
+
+    /// Migrates the outdated stores once the CLI has paused the instances.
+    pub(super) async fn run_for_cli(self) -> Result<Vec<MigratedStore>, ServiceError> {
+        let survey = self.check().await?;
+        let prepared = self.prepare(survey).await?;
+        status::await_cli(prepared.request.driver).await?;
+        let group = prepared.lock()?;
+        Box::pin(prepared.write(group)).await
+    }
+
     /// Converts the state without writing it.
     pub(super) async fn dry_run(self) -> Result<Vec<MigratedStore>, ServiceError> {
         let Survey { mut outdated, .. } = survey(&self.processor, self.force, self.driver).await?;
@@ -79,18 +100,6 @@ impl<'d> Requested<'d> {
         Ok(InFlight::check(&self.processor, &survey, self.driver).await?.is_ok())
     }
 
-    /// Waits for other commands. Returns `None` if no migration is needed, or no longer. The CLI needs the savepoint anyway.
-    pub(super) async fn confirm(self) -> Result<Option<Confirmed<'d>>, ServiceError> {
-        let mut survey = self.check().await?;
-        let mut savepoint = None;
-        if self.caller != Caller::Cli && !survey.outdated.is_empty() {
-            savepoint = Some(Savepoint::claim(self.driver)?);
-            survey = self.check().await?;
-        }
-        let is_needed = self.caller == Caller::Cli || !survey.outdated.is_empty();
-        Ok(is_needed.then_some(Confirmed { request: self, savepoint, survey }))
-    }
-
     /// Fails if the migration would be refused. The CLI resolves conflicts during the pause.
     async fn check(&self) -> Result<Survey, ServiceError> {
         let survey = Box::pin(survey(&self.processor, self.force, self.driver)).await?;
@@ -100,35 +109,26 @@ impl<'d> Requested<'d> {
         }
         Ok(survey)
     }
-}
 
-impl<'d> Confirmed<'d> {
-    /// Reads the stores while the instances still run, and then stops them at a savepoint.
-    pub(super) async fn pause(self) -> Result<Paused<'d>, ServiceError> {
-        let Self { request, savepoint, survey } = self;
-        let Requested { processor, layout, driver, .. } = &request;
-        let replaces_wanted = request.caller != Caller::Rollout && !survey.outdated.is_empty();
-        let wanted = if replaces_wanted { request.records.replacements(&survey)? } else { Vec::new() };
-        let ahead = ReadAhead::start(survey.outdated, driver).await?;
-        let instances = driver.member_count().unwrap_or_default();
-        match &savepoint {
-            Some(savepoint) => savepoint.empty_group(Drain::IfPossible)?,
-            None => status::await_cli(driver).await?,
-        }
-        let group = LockedGroup::join(processor, layout.clone(), request.driver)?;
-        if let Some(savepoint) = savepoint.as_ref().filter(|_| request.force != Force::StoresAndRecords) {
-            savepoint.require_no_abandoned_records(&processor.application.own_topics)?;
-        }
-        Ok(Paused { request, group, savepoint, ahead, wanted, instances })
+    async fn prepare(self, survey: Survey) -> Result<Prepared<'d>, ServiceError> {
+        let replaces_wanted = self.caller != Caller::Rollout && !survey.outdated.is_empty();
+        let wanted = if replaces_wanted { self.records.replacements(&survey)? } else { Vec::new() };
+        let ahead = ReadAhead::start(survey.outdated, self.driver).await?;
+        let instances = self.driver.member_count().unwrap_or_default();
+        Ok(Prepared { request: self, ahead, wanted, instances })
     }
 }
 
-impl<'d> Paused<'d> {
+impl<'d> Prepared<'d> {
+    fn lock(&self) -> Result<LockedGroup<'d>, ServiceError> {
+        let Requested { processor, layout, driver, .. } = &self.request;
+        LockedGroup::join(processor, layout.clone(), driver)
+    }
+
     /// Checks everything again, and writes the converted and the derived rows in one transaction.
-    pub(super) async fn write(self) -> Result<Written<'d>, ServiceError> {
-        let Self { request, group, savepoint, ahead, wanted, instances } = self;
+    async fn write(self, group: LockedGroup<'d>) -> Result<Vec<MigratedStore>, ServiceError> {
+        let Self { request, ahead, wanted, instances } = self;
         let Requested { processor, force, caller, records, driver, .. } = request;
-        let flow = processor.flow_digest();
         let mut survey = survey(&processor, force, driver).await?;
         if !survey.outdated.is_empty() {
             conflicts::refuse(&processor, driver)?;
@@ -137,7 +137,7 @@ impl<'d> Paused<'d> {
         read_ahead::read(&mut survey.outdated, ahead, driver).await?;
         let in_flight = InFlight::check(&processor, &survey, driver).await?.map_err(|Unreadable(error)| error)?;
         if survey.outdated.is_empty() {
-            return Ok(Written { savepoint: None, flow, stores: Vec::new() });
+            return Ok(Vec::new());
         }
         let unchanged = in_flight.prepare(&mut survey);
         let Survey { stores: declared, mut outdated, mut missed, .. } = survey;
@@ -169,15 +169,7 @@ impl<'d> Paused<'d> {
             outdated.iter().try_for_each(|partition| partition.end_rewrite(&mut write))?;
             writer.write_checkpoints(&checkpoints).map_err(not_migrated)
         })?;
-        Ok(Written { savepoint, flow, stores: with_sinks(stores, derived) })
-    }
-}
-
-impl Written<'_> {
-    /// Lets only the instances of the new flow continue, and returns the report.
-    pub(super) fn resume(self) -> Vec<MigratedStore> {
-        self.savepoint.into_iter().for_each(|savepoint| savepoint.retire_other_flows(self.flow));
-        self.stores
+        Ok(with_sinks(stores, derived))
     }
 }
 

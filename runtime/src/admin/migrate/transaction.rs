@@ -69,7 +69,6 @@ impl<'d> LockedGroup<'d> {
         layout: Layout,
         driver: &'d Driver<MigrateRequest>,
     ) -> Result<Self, ServiceError> {
-        driver.require_inactive_group()?;
         let count = driver.partitions(&layout.inputs)?.len();
         let lock =
             block_in_place(|| GroupLock::join(&driver.config, &layout.inputs, count, driver.service.shutdown()))?;

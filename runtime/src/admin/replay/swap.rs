@@ -18,7 +18,7 @@ use super::Replay;
 use super::diff::Difference;
 use crate::admin::driver::{blocking, error, interrupted};
 use crate::admin::group_lock::GroupLock;
-use crate::admin::savepoint::Savepoint;
+use crate::admin::savepoint::GroupClient;
 use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
 use crate::client::producer::TransactionWriter;
@@ -42,8 +42,12 @@ impl Replay<'_> {
         let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_replaced)?;
         if driver.terminal.is_some() {
             let needs_savepoint = self.stream_after_repartition().is_some() && !driver.members()?.is_empty();
-            let savepoint = needs_savepoint.then(|| Savepoint::claim(driver)).transpose()?;
-            savepoint.iter().try_for_each(Savepoint::pause)?;
+            let drain = || {
+                let client = GroupClient::connect(driver)?;
+                let claimed = client.claim()?;
+                client.run(|group| claimed.drain(group))
+            };
+            let _drained = needs_savepoint.then(drain).transpose()?;
             driver.await_inactive_group().await?;
         } else {
             let confirmation = await_confirmation(driver.service.shutdown().clone());

@@ -9,21 +9,23 @@ use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use topology_codec::internal::savepoint::{
-    GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError,
+    GroupTopics, MessageGroup, Partition, ProcessorGroup, Ranges, SavepointError, SavepointNotice,
 };
 
-use crate::admin::driver::Driver;
+use crate::admin::driver::{Driver, blocking};
 use crate::admin::reader::REQUEST_TIMEOUT;
+use crate::admin::terminal::note;
 use crate::client::range_read::{self, Next, OffsetRange, RangeRecord};
 use crate::client::standalone::{QuietContext, StandaloneConsumer};
 use crate::engine::savepoint::cleanup::delete_group;
 use crate::engine::savepoint::follower::message_config;
 use crate::librdkafka::group_members;
+use crate::service::ServiceError;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The group of the processor.
-pub(super) struct GroupClient<'d, O> {
+pub(in crate::admin) struct GroupClient<'d, O> {
     pub(super) driver: &'d Driver<O>,
     topics: GroupTopics,
     /// Waits for no open transaction.
@@ -32,13 +34,17 @@ pub(super) struct GroupClient<'d, O> {
 }
 
 /// The group that carries the messages.
-pub(super) struct MessageClient {
+struct MessageClient {
     client: StandaloneConsumer,
     config: ClientConfig,
 }
 
 impl<'d, O> GroupClient<'d, O> {
-    pub(super) fn connect(driver: &'d Driver<O>) -> KafkaResult<Self> {
+    pub(in crate::admin) fn connect(driver: &'d Driver<O>) -> Result<Self, ServiceError> {
+        blocking(|| Self::open(driver))
+    }
+
+    fn open(driver: &'d Driver<O>) -> KafkaResult<Self> {
         let records = Arc::new(QuietContext::consumer(&driver.config)?);
         let offsets = QuietContext::consumer(driver.config.clone().set("isolation.level", "read_uncommitted"))?;
         let counts = &driver.partition_counts;
@@ -74,6 +80,11 @@ impl<O> ProcessorGroup for GroupClient<'_, O> {
         &self.topics
     }
 
+    fn messages(&self) -> Result<Box<dyn MessageGroup>, SavepointError> {
+        let config = message_config(self.driver.config.clone());
+        Ok(Box::new(MessageClient { client: QuietContext::consumer(&config).map_err(failed)?, config }))
+    }
+
     fn has_members(&self) -> Result<bool, SavepointError> {
         Ok(self.member_count().map_err(failed)? > 0)
     }
@@ -99,14 +110,15 @@ impl<O> ProcessorGroup for GroupClient<'_, O> {
     fn is_interrupted(&self) -> bool {
         self.driver.service.shutdown().is_set()
     }
+
+    fn notify(&self, notice: SavepointNotice) {
+        if self.driver.terminal.is_some() {
+            note(&notice.text(self.driver.service.context().service().name, self.driver.group));
+        }
+    }
 }
 
 impl MessageClient {
-    pub(super) fn connect(config: &ClientConfig) -> KafkaResult<Self> {
-        let config = message_config(config.clone());
-        Ok(Self { client: QuietContext::consumer(&config)?, config })
-    }
-
     /// A denied search for the coordinator is reported only as an event, and the request then times out.
     fn denied_or_failed(&self, error: KafkaError) -> SavepointError {
         use RDKafkaErrorCode::{GroupAuthorizationFailed, TopicAuthorizationFailed};

@@ -12,7 +12,7 @@ use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::operations::context::Group;
 use crate::operations::processes;
-use crate::savepoint::{self, Savepoint};
+use crate::savepoint::{self, Drain, Drained, Paused};
 use crate::{interrupt, pause};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -22,7 +22,7 @@ const STALL_TIMEOUT: Duration = Duration::from_mins(1);
 /// A group without members. Its instances continue when this is dropped, if they wait at the savepoint.
 pub(super) struct StoppedGroup {
     name: String,
-    savepoint: Savepoint,
+    paused: Paused,
     /// Its processes under `topology up`.
     instances: Vec<String>,
 }
@@ -63,10 +63,8 @@ impl PathMigration<'_> {
         }
         let stopped = self.stop_instances(&group.instances, observer);
         let environment = self.topology.environment(self.context.environment.as_deref());
-        match self.context.service_of(&self.context.owner(&self.group_id(&group.name))?) {
-            Some(service) => group.savepoint.retire_all_but(self.topology, service, environment),
-            None => group.savepoint.retire(),
-        }
+        let service = self.context.service_of(&self.context.owner(&self.group_id(&group.name))?);
+        group.paused.resume(service.and_then(|service| savepoint::flow_digest(self.topology, service, environment)));
         stopped
     }
 
@@ -106,11 +104,11 @@ impl PathMigration<'_> {
 
     fn stop_group(&self, name: &str, group: &Group, observer: &dyn Observer) -> Result<StoppedGroup, Failure> {
         let mut instances = self.instances(name)?;
-        let savepoint = match savepoint::reach(self.context, group.id(), savepoint::Drain::Required, observer) {
-            Err(failure) if self.is_forced && !failure.is_interrupt() => Savepoint::default(),
+        let drained = match savepoint::reach(self.context, group.id(), Drain::Required, observer) {
+            Err(failure) if self.is_forced && !failure.is_interrupt() => Drained::default(),
             reached => reached?,
         };
-        if !savepoint.is_group_empty() {
+        let paused = drained.stop_remaining(|| {
             self.stop_instances(&std::mem::take(&mut instances), observer)?;
             let (waited, signal) = interrupt::orderly(observer, |stop| {
                 pause::wait_for_external_members(self.context, group.id(), observer, || stop.load(Ordering::Relaxed))
@@ -119,9 +117,9 @@ impl PathMigration<'_> {
             if let Some(signal) = signal {
                 return Err(Failure::interrupt(signal).help("no offset was moved"));
             }
-            pause::wait_until_empty(self.context, group)?;
-        }
-        Ok(StoppedGroup { name: name.to_owned(), savepoint, instances })
+            pause::wait_until_empty(self.context, group)
+        })?;
+        Ok(StoppedGroup { name: name.to_owned(), paused, instances })
     }
 
     fn stop_instances(&self, instances: &[String], observer: &dyn Observer) -> Result<(), Failure> {

@@ -1,6 +1,6 @@
 //! Reports the stores of removed stages that have returned.
 
-use codec::internal::migration::{Migration, Returning};
+use codec::internal::migration::{Effect, Migration, Returning};
 use codec::offset_metadata::{RetiredChangelogs, changelog_id};
 use provision::internal::{Observed, store_changed};
 use provision::plan::Notice;
@@ -8,8 +8,6 @@ use topology::internal::compatibility::StoreChange;
 use topology::internal::ir::{FlowRole, Service};
 
 use crate::operations::plan::PlanRequest;
-
-const DISCARDED: &str = "its earlier state lacks the records since its removal, and is not used";
 
 /// A notice for each such store. Leaves `offsets` as they are after the migration, for the other checks.
 pub(super) fn reinstate(
@@ -34,7 +32,7 @@ pub(super) fn reinstate(
         }
         let (migration, line) = match returning {
             Returning::Kept => (Migration::keeping(own), Returning::missed_deletions(own)),
-            Returning::Discarded => (Migration::discarding(own, own), DISCARDED.to_owned()),
+            Returning::Discarded => (Migration::discarding(own, own), Effect::DiscardsEarlierState.to_string()),
             Returning::Refused => {
                 let edit = Returning::refusal(own, name);
                 return Some(Notice::RebuildRequired {
@@ -55,6 +53,6 @@ pub(super) fn reinstate(
 pub(super) fn is_discarded(notices: &[Notice], service: &str, name: &str) -> bool {
     notices.iter().any(|notice| {
         matches!(notice, Notice::StoreChanged { processor, stage, verbs, .. }
-            if processor == service && stage == name && verbs.iter().any(|line| line == DISCARDED))
+            if processor == service && stage == name && verbs.iter().any(|line| Effect::of(line) == Effect::DiscardsEarlierState))
     })
 }

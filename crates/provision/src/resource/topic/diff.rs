@@ -20,6 +20,8 @@ use crate::resource::replica::placement::Placer;
 use crate::resource::state::{Desired, Observed};
 use crate::resource::step::{Findings, Step};
 
+const NEW_STORE: &str = "New store: from now (starts empty).";
+
 pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     let mut placer = Placer::new(&observed.placement);
     for (name, wanted) in desired.topics.iter().filter(|(name, _)| !observed.hidden_topics.contains(name.as_str())) {
@@ -94,10 +96,15 @@ fn empty_state_risk(changelog: &TopicName, desired: &Desired, observed: &Observe
     let renamed = removed_stage(reader, desired, observed)
         .map(|stage| format!(" If the stage was renamed from `{stage}`, add `was: {stage}`."));
     Some(format!(
-        "New store: from now (starts empty). The stage starts with empty state, without the records that processor `{service}` has already consumed. \
+        "{NEW_STORE} The stage starts with empty state, without the records that processor `{service}` has already consumed. \
          `topology {command}` reprocesses them.{until_then}{}",
         renamed.unwrap_or_default()
     ))
+}
+
+/// Whether a risk of a step says that a stage starts with empty state.
+pub fn is_empty_state_risk(risk: &str) -> bool {
+    risk.starts_with(NEW_STORE)
 }
 
 /// The name of a stage that the processor no longer has, and whose changelog still exists.
