@@ -257,6 +257,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     evolution::migrator::rollbacks as "rollbacks::" {
         a_release_that_crashes_is_undone,
+        a_remote_rollout_outlasts_an_outage_and_compaction,
+        an_operators_replay_ends_the_wanted_flow,
+        an_unreadable_batch_ends_a_command,
         an_operator_undoes_it_without_a_loss,
         derived_results_skip_the_updates_in_flight,
         partial_aggregates_in_flight_keep_their_windows,

@@ -6,6 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use rustix::process::Signal;
 use topology_tests::binary::{repository, run};
 use topology_tests::cluster::Cluster;
 use topology_tests::deployed::Process;
@@ -71,12 +72,15 @@ fn the_image_of_each_language_builds_and_consumes() {
             run
         };
         assert_eq!(output_of(&mut inside(vec!["id".into(), "-u".into()])).0.trim(), "10001");
-        let process = Process::spawn(&mut inside(instruction("ENTRYPOINT ")), port);
+        let mut process = Process::spawn(&mut inside(instruction("ENTRYPOINT ")), port);
         process.wait_until_ready();
         output_of(&mut inside(instruction("HEALTHCHECK CMD ")));
         poll::until("the service has handled the record", 60, || {
             if process.log().contains("the-first-order") { Ok(()) } else { Err(process.log()) }
         });
+        // buildah passes this signal on. If it were killed, the service would keep running.
+        process.signal(Signal::TERM);
+        assert!(process.succeeds(), "{}", process.log());
     }
 }
 

@@ -143,7 +143,9 @@ impl Plan {
         }
         if self.steps.is_empty() {
             let others = describe_unchanged(self.unchanged_rights, self.unchanged_clients);
-            return format!("No changes: {} topics and subjects{others} are as declared.", self.unchanged);
+            let is_pending = |notice: &Notice| matches!(notice, Notice::StoreChanged { needs_savepoint: true, .. });
+            let rest = if self.notices.iter().any(is_pending) { " A stage still needs the steps above." } else { "" };
+            return format!("No changes: {} topics and subjects{others} are as declared.{rest}", self.unchanged);
         }
         let totals =
             format!("Plan: {} to add, {} to change, {} to destroy.", counts.add, counts.change, counts.destroy);

@@ -31,7 +31,7 @@ fn share(instance: &Service) -> usize {
 }
 
 #[track_caller]
-fn expect_shares(instances: &[Service], each: usize) {
+pub(super) fn expect_shares(instances: &[Service], each: usize) {
     poll::until("the instances have equal shares of the state", 90, || {
         let shares: Vec<usize> = instances.iter().map(share).collect();
         let log = || instances.iter().map(Service::output).collect::<Vec<_>>().join("\n");

@@ -40,9 +40,9 @@ pub(crate) fn drawn_operations_keep_the_results_exact() {
     site.expect_healthy();
     // The upgrade from 0.3.0 comes with an edit or without.
     let mut operations = vec![[Rebuild, Edit][rng.usize(..2)]];
-    for pods in [2, 4, 1] {
-        let mut drawn = [Rebuild, Edit, EditWithEvictions, Evict];
-        rng.shuffle(&mut drawn);
+    let mut drawn = [Rebuild, Edit, EditWithEvictions, EditWithEvictions, Evict, Evict];
+    rng.shuffle(&mut drawn);
+    for (pods, drawn) in [2, 4, 1].into_iter().zip(drawn.chunks(2)) {
         let mut round = [drawn[0], drawn[1], CrashAndUndo];
         rng.shuffle(&mut round);
         operations.extend([Scale(pods)].into_iter().chain(round));

@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 
 use rdkafka::Offset;
+use rustix::process::Signal;
 use topology_tests::binary::assert_contains;
+use topology_tests::network::{Delays, Network};
 use topology_tests::{poll, project};
 
+use super::balance::expect_shares;
 use super::rollouts::{AUTO_MIGRATE, RETIRED, SHOPS, under_traffic};
 use super::{MIDNIGHT, Version, cluster, expect_refusal, send};
 use crate::admin::{self, Servers};
+use crate::conformance::tampering::{Tampering, TamperingRelay};
 use crate::executables::build;
 use crate::fleet::SHORT_SESSION;
 use crate::process::Service;
@@ -24,6 +28,7 @@ const BAD_RELEASE: [(&str, &str); 4] = [
     ("tumbling: 10s", "tumbling: 1m"),
     ("{ total: sum(event), opens", "{ share: sum(100 / event), total: sum(event), opens"),
 ];
+const CHANGELOG: &str = "till-summed-totals-changelog";
 const DELETED: &str = "summed.totals.latest,summed.totals.mean,summed.totals.seen,summed.totals.share";
 
 fn version(name: &str, edits: &[(&str, &str)]) -> Version {
@@ -135,8 +140,70 @@ pub(crate) fn a_release_that_crashes_is_undone() {
         [first, second]
     });
     expect_totals(&cluster, (sales + 5, sales + 3), &instances.each_ref());
-    let changelog = admin::committed_values(&cluster, "till-summed-totals-changelog");
+    let changelog = admin::committed_values(&cluster, CHANGELOG);
     assert!(changelog.iter().any(|value| value.contains("earlier partial aggregates")), "none was in flight");
+}
+
+/// The brokers are 40 ms away. They stop between `apply` and the rollout, and compact the changelog before each step.
+pub(crate) fn a_remote_rollout_outlasts_an_outage_and_compaction() {
+    let (good, bad, cluster) = (good(), bad(), cluster());
+    let network = Network::new(Delays::round_trip_ms(40));
+    let remote = network.kafka(&cluster.servers());
+    let compact = || {
+        let before = admin::committed_pairs(&cluster, CHANGELOG).len();
+        cluster.clean().expect("the cluster runs");
+        assert!(admin::committed_pairs(&cluster, CHANGELOG).len() < before, "nothing was compacted");
+    };
+    good.apply(&cluster);
+    let mut instances = ["0", "1"].map(|instance| start(&good, "summed", &remote, instance));
+    let mut sales = 0;
+    for (wanted, replaced) in [(&bad, &good), (&good, &bad)] {
+        sales += under_traffic(&cluster, || expect_shares(&instances, 2)).1;
+        expect_totals(&cluster, (sales, sales), &instances.each_ref());
+        run_printed(&format!("`topology apply --delete-values {DELETED}`"), wanted, &cluster);
+        compact();
+        cluster.broker(1).stop().expect("the broker runs");
+        instances.iter().for_each(|instance| instance.wait_for("no broker can be reached", 1));
+        cluster.broker(1).start().expect("the broker is stopped");
+        let (new, sold) = under_traffic(&cluster, || {
+            let new = [0, 1].map(|number| {
+                instances[number].signal(Signal::TERM);
+                instances[number].wait_exit();
+                let instance = start(wanted, "summed", &remote, &number.to_string());
+                instance.wait_ready();
+                instance
+            });
+            expect_shares(&new, 2);
+            new
+        });
+        (instances, sales) = (new, sales + sold);
+        compact();
+        start(replaced, "summed", &remote, "2").wait_for("has recorded another flow", 1);
+    }
+    expect_totals(&cluster, (sales, sales), &instances.each_ref());
+}
+
+/// The flow that a replay has replaced would otherwise still be the wanted one, and migrate back.
+pub(crate) fn an_operators_replay_ends_the_wanted_flow() {
+    let (good, bad, cluster) = (good(), bad(), cluster());
+    good.apply(&cluster);
+    send(&cluster, "till-sales", SHOPS.map(|shop| (shop, 1, 0)));
+    let instance = start(&good, "summed", &cluster, "0");
+    expect_totals(&cluster, (1, 1), &[&instance]);
+    instance.stop();
+    run_printed(&format!("`topology apply --delete-values {DELETED}`"), &good, &cluster);
+    bad.admin(&cluster, "summed", &["replay", "--yes"]);
+    start(&good, "summed", &cluster, "0").wait_for("the migration deletes stored values", 1);
+}
+
+pub(crate) fn an_unreadable_batch_ends_a_command() {
+    let (good, cluster) = (good(), cluster());
+    good.apply(&cluster);
+    send(&cluster, "till-sales", SHOPS.map(|shop| (shop, 1, 0)));
+    let partition = (0..4).find(|it| admin::end_offset(&cluster, "till-sales", *it) > 0).expect("there are sales");
+    let relay = TamperingRelay::start(cluster.servers(), Tampering::Corrupt { partition, offset: 0 });
+    let refusal = format!("cannot read till-sales[{partition}] at offset 0");
+    expect_refusal(good.try_admin(&relay.address, "summed", &["replay", "--yes"]), &refusal);
 }
 
 /// `--force` discards only what the flow cannot read.
