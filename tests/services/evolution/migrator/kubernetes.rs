@@ -76,6 +76,7 @@ pub(crate) fn a_crash_loop_raises_its_alerts() {
     let mut site = Site::start(&cluster, releases);
     site.deploy(Release::Good, 2);
     site.expect_healthy();
+    site.expect_printed_job_to_scrape();
     crash(&mut site);
     poll::until("the crash loop raises a critical alert", 600, || {
         let alerts = site.fired_alerts();

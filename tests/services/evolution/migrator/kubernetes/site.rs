@@ -159,6 +159,27 @@ impl<'c> Site<'c> {
         fired.iter().map(|series| text(&series["metric"]["alertname"]).to_owned()).collect()
     }
 
+    /// Gives another Prometheus the job that the export prints, with the local paths of its token and its target.
+    pub(super) fn expect_printed_job_to_scrape(&self) {
+        let header = self.control_plane.run("grep -rh -A 2 'job_name' deploy");
+        let job: Vec<&str> = header.lines().map(|line| line.trim_start_matches('#')).collect();
+        let port = &self.control_plane.get("-n till service till-console")["spec"]["ports"][0]["port"];
+        let targets: Value = serde_json::from_str(&self.control_plane.run("cat targets.json")).expect("it is JSON");
+        let console = items(&targets).iter().find(|it| text(&it["labels"]["instance"]).starts_with("till-console"));
+        let address = text(&console.expect("the console runs")["targets"][0]);
+        let job = job.join("\n").replace(&format!("till-console.till.svc:{port}"), address);
+        assert!(job.contains(address), "the job does not name the console's Service: {job}");
+        let job = job.replace("/etc/prometheus/till-console/", "");
+        self.control_plane.write("token", TOKEN);
+        self.control_plane.write("printed.yml", &format!("global: {{ scrape_interval: 5s }}\nscrape_configs:\n{job}"));
+        let [port] = ports::free();
+        let command = format!(
+            "exec prometheus --config.file printed.yml --storage.tsdb.path printed --web.listen-address 127.0.0.1:{port}"
+        );
+        let prometheus = Process::spawn(&mut self.control_plane.shell(&command), port);
+        prometheus.wait_for("/api/v1/query?query=kminion_exporter_up", "", |body| body.contains("till-console"));
+    }
+
     /// The end of the output of the pods.
     pub(super) fn output(&self) -> String {
         let output = self.kubelet.output();
