@@ -3,6 +3,8 @@
 //! `prettyplease` formats each item, and this module adds the header and the blank lines between items. `prettyplease`
 //! and `syn` are pinned to exact versions, so that the same topology gives the same bytes on every machine.
 
+use proc_macro2::TokenStream;
+use quote::quote;
 use syn::{Item, UseTree};
 
 /// The first line of every generated file.
@@ -34,6 +36,18 @@ pub(crate) fn plain(file: syn::File) -> String {
         previous = Some(item);
     }
     text
+}
+
+/// A paragraph of a crate's documentation with these items, which `cargo test` compiles.
+pub(crate) fn crate_example(items: &TokenStream) -> TokenStream {
+    let code = plain(syn::parse2(items.clone()).expect("an example is valid Rust"));
+    let lines = code.lines().map(|line| if line.is_empty() { String::new() } else { format!(" {line}") });
+    quote! {
+        #![doc = ""]
+        #![doc = " ```no_run"]
+        #(#![doc = #lines])*
+        #![doc = " ```"]
+    }
 }
 
 /// Whether two adjacent items are written without a blank line between them.

@@ -11,6 +11,7 @@
 //! * `topics`: the module of topic constants that every service has.
 //! * `settings`: settings from environment variables.
 //! * `parameter`: keys and values as parameters.
+//! * `example`: the example on the front page of a crate.
 //! * `producer`, `consumer` with its `routes`, `processor`: one kind of service each.
 //! * `decider`: the trait that the user implements for an event-sourced aggregate.
 //! * `outbox`: a producer that inserts into a database.
@@ -28,6 +29,7 @@ pub(crate) mod preamble;
 mod topics;
 pub(crate) mod settings;
 mod parameter;
+mod example;
 mod producer;
 mod outbox;
 mod consumer;
@@ -49,11 +51,18 @@ use topology::internal::ir::{
 use topology::name::TopicName;
 
 use crate::file::File;
-use crate::internal::crates::{ServiceCrates, library_crates};
+use crate::internal::crates::{ServiceCrates, library_crates, rust_name};
 use crate::package::{Dependency, Package};
 use crate::render;
 
-use names::{Names, StageNames};
+use names::{Names, StageNames, ident};
+
+/// The features of every library. Each enables the runtime's feature of the same name.
+const FEATURES: [(&str, &str); 3] = [
+    ("opentelemetry", "topology-runtime/opentelemetry"),
+    ("tls", "topology-runtime/tls"),
+    ("zstd", "topology-runtime/zstd"),
+];
 
 /// A module of a service: its path in the crate, and its content.
 type Module = (&'static str, syn::File);
@@ -66,10 +75,11 @@ pub fn files(topology: &Topology) -> Vec<File> {
 }
 
 fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<File> {
+    let example = example::of(names, service, &ident(&rust_name(&crates.library)));
     let mut modules = match &service.kind {
-        ServiceKind::Producer(producer) => producer::modules(names, service, producer),
-        ServiceKind::Processor(processor) => processor::modules(names, service, processor),
-        ServiceKind::Consumer(consumer) => consumer::modules(names, service, consumer),
+        ServiceKind::Producer(producer) => producer::modules(names, service, producer, &example),
+        ServiceKind::Processor(processor) => processor::modules(names, service, processor, &example),
+        ServiceKind::Consumer(consumer) => consumer::modules(names, service, consumer, &example),
     };
     let mut dependencies = vec![Dependency::events(names.topology), runtime(names, service)];
     dependencies.extend(logs(service, &modules).then(|| Dependency::version("tracing", "0.1", &[])));
@@ -84,7 +94,7 @@ fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<
         description: service.doc.as_deref().unwrap_or("A service of the topology."),
         dependencies,
     };
-    let manifest = package.generated(names.topology, &[("opentelemetry", "topology-runtime/opentelemetry")]);
+    let manifest = package.generated(names.topology, &FEATURES);
     sources.chain([File::generated(format!("{folder}/Cargo.toml"), manifest)]).collect()
 }
 

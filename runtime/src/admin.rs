@@ -56,15 +56,19 @@ pub(crate) enum AdminMode {
 }
 
 impl AdminMode {
-    /// The operation that this process was started for, if any. A variable that is not JSON is ignored.
+    /// The operation that this process was started for, if any.
     pub(crate) fn requested() -> Option<Self> {
+        Self::requested_by_cli().or_else(|| admin_arguments::get().map(Self::Standalone))
+    }
+
+    /// The operation in the environment. A variable that is not JSON is ignored.
+    pub(crate) fn requested_by_cli() -> Option<Self> {
         let request = |variable| serde_json::from_str(&std::env::var(variable).ok()?).ok();
         let history = request(HistoryRequest::VARIABLE).map(Self::History);
         let from_cli = history.or_else(|| request(ReplayRequest::VARIABLE).map(Self::Replay));
         let from_cli = from_cli.or_else(|| request(AdoptRequest::VARIABLE).map(Self::Adopt));
         let from_cli = from_cli.or_else(|| request(RepartitionRequest::VARIABLE).map(Self::Repartition));
-        let from_cli = from_cli.or_else(|| request(MigrateRequest::VARIABLE).map(Self::Migrate));
-        from_cli.or_else(|| admin_arguments::get().map(Self::Standalone))
+        from_cli.or_else(|| request(MigrateRequest::VARIABLE).map(Self::Migrate))
     }
 
     pub(crate) fn run(self, processor: Processor) -> ExitCode {

@@ -21,7 +21,7 @@ pub mod format {
 /// The producer is idempotent: within one process, records are written once and in order for each partition, even if
 /// connections break. It partitions keys by murmur2, like the Java client, unless their topic has another partitioner.
 pub mod producer {
-    pub use crate::client::producer::{Delivery, Payload, Producer, Queueing};
+    pub use crate::client::producer::{Delivery, Payload, Producer, Queueing, Sending};
     #[cfg(feature = "streams")]
     pub use crate::eventsourcing::client::{CommandError, CommandRequest, CommandRequest as Asking};
     pub use crate::producer_service::ProducerService;

@@ -22,6 +22,7 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
 use crate::service::embed;
+use crate::service::logging::RecordPosition;
 
 /// Consumes topics as a member of a consumer group, and passes each record to its topic's handler.
 ///
@@ -228,8 +229,9 @@ impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
         output.clear();
         let message = raw.decode(&self.topic, &self.schemas)?;
         {
+            let position = RecordPosition { topic: message.topic, partition: raw.partition, offset: raw.offset };
             let handling = pin!(async { self.handler.handle(message, context, output).await });
-            bounded(handling, self.resources.deadline).await?;
+            bounded(pin!(position.scope(handling)), self.resources.deadline).await?;
         }
         Ok(output.write(Some(raw), acks).await?)
     }
@@ -278,8 +280,9 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
             messages.push(raw.decode(&self.topic, &self.schemas)?);
         }
         {
+            let Some(&Message { topic, partition, offset, .. }) = messages.first() else { return Ok(()) };
             let handling = pin!(async { self.handler.handle(messages, context, output).await });
-            bounded(handling, self.resources.deadline).await?;
+            bounded(pin!(RecordPosition { topic, partition, offset }.scope(handling)), self.resources.deadline).await?;
         }
         Ok(output.write(None, acks).await?)
     }

@@ -67,7 +67,7 @@ pub mod testing;
 
 #[cfg(feature = "streams")]
 pub use api::producer::{Asking, CommandError, CommandRequest};
-pub use api::producer::{Delivery, Producer, ProducerService, Queueing};
+pub use api::producer::{Delivery, Producer, ProducerService, Queueing, Sending};
 pub use api::*;
 pub use consumer::{BatchHandler, Consumer, Handler};
 pub use engine::enrich::Bounds;

@@ -29,6 +29,7 @@ use tokio::sync::Notify;
 
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
+use crate::service::embed::ServiceHandle;
 use row::Encoder;
 
 pub use inserting::Inserting;
@@ -43,6 +44,8 @@ pub use storage::{Next, Noted, Relayer};
 pub struct Outbox<D: Storage> {
     shared: Arc<Shared>,
     database: Pool<D>,
+    /// `None` until user code receives the outbox.
+    service: Option<ServiceHandle>,
 }
 
 /// State shared by the inserts and the relay of a process.
@@ -61,6 +64,12 @@ impl Shared {
 }
 
 impl<D: Storage> Outbox<D> {
+    /// The handle for health, metrics and shutdown.
+    #[expect(clippy::missing_panics_doc, reason = "an outbox without a service never leaves this crate")]
+    pub fn service(&self) -> &ServiceHandle {
+        self.service.as_ref().expect("every outbox that user code receives has a service")
+    }
+
     /// A pool that connects to the database on demand. Any other connection to the same database works too.
     pub fn database(&self) -> &Pool<D> {
         &self.database
@@ -94,7 +103,7 @@ impl<D: Storage> Outbox<D> {
 
 impl<D: Storage> Clone for Outbox<D> {
     fn clone(&self) -> Self {
-        Self { shared: Arc::clone(&self.shared), database: self.database.clone() }
+        Self { shared: Arc::clone(&self.shared), database: self.database.clone(), service: self.service.clone() }
     }
 }
 

@@ -40,11 +40,11 @@ impl Processor {
         let refusal =
             "`topology test`, `replay`, `history` and `aggregates` need a binary that calls `run`, not `spawn`";
         if script::is_requested() {
-            return Err(embed::Error(refusal.to_owned()));
+            return Err(embed::Error::new(embed::ErrorKind::Config, refusal));
         }
         std::cfg_select! {
-            feature = "streams" => match crate::admin::AdminMode::requested() {
-                Some(_) => Err(embed::Error(refusal.to_owned())),
+            feature = "streams" => match crate::admin::AdminMode::requested_by_cli() {
+                Some(_) => Err(embed::Error::new(embed::ErrorKind::Config, refusal)),
                 None => self.spawn_on_cluster(config),
             },
             _ => self.application.spawn(config),

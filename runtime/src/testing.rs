@@ -21,6 +21,7 @@
 //! between attempts take no time; everything else behaves as on a cluster, including serialization. State is restored
 //! from the changelogs before each send, so every test also exercises crash recovery.
 
+mod executor;
 mod handling;
 mod idle;
 #[cfg(feature = "outbox")]
@@ -38,8 +39,6 @@ use std::convert::identity;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::runtime::Runtime;
 
 use crate::client::producer::Producer;
 use crate::consumer::Consumer;
@@ -107,7 +106,7 @@ pub fn message<K: Format, V: Format>(
 
 /// Runs a service in memory, without a cluster.
 pub struct Harness {
-    runtime: Runtime,
+    executor: Arc<executor::Executor>,
     info: ServiceInfo,
     on_error: OnError,
     routes: Vec<Arc<dyn Route>>,
@@ -192,7 +191,7 @@ impl Harness {
             routes.extend(failure_router.routes(&routes));
         }
         Self {
-            runtime: runtime(),
+            executor: Arc::new(executor::Executor::new()),
             info,
             on_error: OnError { backoff_min: Duration::ZERO, backoff_max: Duration::ZERO, ..on_error },
             routes,
@@ -223,7 +222,19 @@ impl Harness {
         value: &V::Borrowed,
     ) -> Outcome {
         let record = self.encode(topic, key, value);
-        self.handle(topic.cluster_name(), vec![record])
+        self.handle_blocking(topic.cluster_name(), vec![record])
+    }
+
+    /// As [`send`](Self::send), but the handler runs on the current Tokio runtime, so it can use the test's connection
+    /// pools, servers and clock.
+    pub async fn send_async<K: Format, V: Format>(
+        &mut self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        value: &V::Borrowed,
+    ) -> Outcome {
+        let record = self.encode(topic, key, value);
+        self.handle(topic.cluster_name(), vec![record]).await
     }
 
     /// Sends a record with a timestamp, in milliseconds since the Unix epoch.
@@ -239,7 +250,7 @@ impl Harness {
         value: &V::Borrowed,
     ) -> Outcome {
         let record = OwnedRecord { timestamp: Some(time), ..self.encode(topic, key, value) };
-        self.handle(topic.cluster_name(), vec![record])
+        self.handle_blocking(topic.cluster_name(), vec![record])
     }
 
     /// Sends records as one batch. Returns the last outcome other than [`Outcome::Done`], if there is one.
@@ -253,7 +264,7 @@ impl Harness {
         records: &[(&K::Borrowed, &V::Borrowed)],
     ) -> Outcome {
         let records = records.iter().map(|(key, value)| self.encode(topic, key, value)).collect();
-        self.handle(topic.cluster_name(), records)
+        self.handle_blocking(topic.cluster_name(), records)
     }
 
     /// Sends a record with the timestamp and headers of `message`. Its partition and offset are ignored.
@@ -280,6 +291,15 @@ impl Harness {
         topic: &Topic<K, V>,
         messages: &[Message<K::Value, V::Value>],
     ) -> Outcome {
+        self.block_on(async |harness| harness.send_messages_async(topic, messages).await)
+    }
+
+    /// As [`send_messages`](Self::send_messages), on the current Tokio runtime.
+    pub async fn send_messages_async<K: Format, V: Format>(
+        &mut self,
+        topic: &Topic<K, V>,
+        messages: &[Message<K::Value, V::Value>],
+    ) -> Outcome {
         use std::borrow::Borrow as _;
         let given = |message: &Message<K::Value, V::Value>| {
             let mut record = self.encode(topic, message.key.borrow(), message.value.borrow());
@@ -288,7 +308,7 @@ impl Harness {
             OwnedRecord { timestamp: message.timestamp, ..record }
         };
         let records = messages.iter().map(given).collect();
-        self.handle(topic.cluster_name(), records)
+        self.handle(topic.cluster_name(), records).await
     }
 
     /// Sends raw bytes, for example a malformed record from another producer.
@@ -304,16 +324,21 @@ impl Harness {
     ) -> Outcome {
         let record =
             OwnedRecord { key: key.map(<[u8]>::to_vec), value: value.map(<[u8]>::to_vec), ..OwnedRecord::default() };
-        self.handle(topic.cluster_name(), vec![record])
+        self.handle_blocking(topic.cluster_name(), vec![record])
     }
 
     /// Advances time, runs the retries that become due, and returns their outcomes. With `idle`, windows also close and
     /// timers fire; any resulting failures are among the outcomes.
     pub fn advance(&mut self, time: Duration) -> Vec<Outcome> {
-        let mut outcomes = self.advance_idle_time(time);
+        self.block_on(async |harness| harness.advance_async(time).await)
+    }
+
+    /// As [`advance`](Self::advance), on the current Tokio runtime.
+    pub async fn advance_async(&mut self, time: Duration) -> Vec<Outcome> {
+        let mut outcomes = self.advance_idle_time(time).await;
         while let Some(next) = self.later.iter().position(|(due, ..)| *due <= self.now) {
             let (_, topic, record) = self.later.remove(next);
-            outcomes.push(self.handle(topic, vec![record]));
+            outcomes.push(self.handle(topic, vec![record]).await);
         }
         outcomes
     }
@@ -372,12 +397,6 @@ impl Harness {
         let route = self.routes.iter().find(|route| route.schemas().topic == topic);
         route.unwrap_or_else(|| panic!("`{}` does not read topic `{topic}`", self.info.name))
     }
-}
-
-/// The Tokio runtime for handlers and producers under test.
-pub(crate) fn runtime() -> Runtime {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    runtime.expect("the test can start a Tokio runtime")
 }
 
 /// Assigns every schema an id: the id of its subject in `ids`, or else a hash of its text.

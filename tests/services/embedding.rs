@@ -1,12 +1,14 @@
 //! Services inside an application that has its own Tokio runtime.
 
+pub(crate) mod clients;
+
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use broker::{Fault, FaultEffect, RequestFault};
-use runtime::embed::{Config, Connected, Error, ServiceHandle};
+use runtime::embed::{Config, Connected, Error, ErrorKind, ServiceHandle};
 use runtime::format::{Long, Nothing, Utf8};
 use runtime::producer::Payload;
 use runtime::producer::outbox::OutboxService;
@@ -138,7 +140,8 @@ pub(crate) fn a_queued_record_is_delivered_or_reported() {
         queue(&checkout, 1).await.expect("the record is queued");
         checkout.service().shutdown().await
     });
-    assert!(lost.as_ref().is_err_and(|error| error.to_string().contains("orders")), "{lost:?}");
+    let lost = lost.expect_err("the record was refused");
+    assert!(lost.kind() == ErrorKind::Undelivered && lost.to_string().contains("orders"), "{lost:?}");
 }
 
 pub(crate) fn a_backlog_does_not_starve_the_application() {

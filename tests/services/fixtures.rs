@@ -63,6 +63,8 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "cluster" => clusters::serve(),
         "rdkafka" => crate::porting::clients::rdkafka(),
         "application" => crate::embedding::application(),
+        "logging-application" => crate::embedding::clients::logging_application(),
+        "logging-consumer" => crate::embedding::clients::logging_consumer().run(),
         "traced application" => crate::traces::services::application(),
         "traced checkout" => crate::traces::services::checkout(),
         "traced board" => crate::traces::services::board(),

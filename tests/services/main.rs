@@ -187,6 +187,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         failures_reach_the_application,
         an_outbox_relays_inside_an_application,
     }
+    embedding::clients as "embedding::" {
+        a_lazy_producer_waits_for_its_cluster,
+        the_log_names_handled_and_abandoned_records,
+    }
     flow_edits as "flow_edits::" {
         an_accepted_removal_outlives_the_offsets,
         a_source_that_is_replaced_during_an_upgrade_needs_offsets,

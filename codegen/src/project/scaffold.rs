@@ -64,7 +64,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     for (service, crates) in topology.generated_services().zip(&crates) {
         let (mut dependencies, main) = match &service.kind {
             ServiceKind::Producer(node) => {
-                (vec![Dependency::version("tokio", "1", &["time"])], producer(&names, crates, node))
+                (vec![Dependency::version("tokio", "1", &["macros", "time"])], producer(&names, crates, node))
             }
             ServiceKind::Processor(node) => (Vec::new(), processor(&names, crates, node)),
             ServiceKind::Consumer(node) => {
@@ -273,7 +273,8 @@ fn producer(names: &Names<'_>, crates: &ServiceCrates, producer: &Producer) -> s
         producer.topics.iter().filter_map(|topic| send(names, topic.value, producer.outbox)).collect();
     let sent = producer.topics.iter().find(|topic| send(names, topic.value, producer.outbox).is_some());
     // A test of an outbox needs a database.
-    let test = sent.filter(|_| producer.outbox.is_none()).map(|topic| producer_test(names, &library, topic.value));
+    let test =
+        sent.filter(|_| producer.outbox.is_none()).map(|topic| producer_test(names, &library, &handle, topic.value));
     let outbox = producer.outbox.filter(|_| sent.is_some()).map(begin);
     let tables = outbox.as_ref().map(|_| quote!(service.create_tables().await?;));
     let commit = outbox.as_ref().map(|_| quote!(transaction.commit().await?;));
@@ -336,21 +337,24 @@ fn begin(database: Database) -> TokenStream {
 }
 
 /// A test that checks that the producer sends its first sample record to a topic.
-fn producer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> TokenStream {
+fn producer_test(names: &Names<'_>, library: &Ident, handle: &Ident, topic: TopicId) -> TokenStream {
     let (constant, name) = (names.constant(topic), format_ident!("sends_{}", names.handler(topic).unraw()));
     quote! {
         #[cfg(test)]
         mod tests {
             use std::time::Duration;
 
-            use #library::topics;
+            use #library::{SERVICE, testing, topics};
 
-            use super::produce;
+            use super::{#handle, produce};
 
-            #[test]
-            fn #name() {
-                let mut written = #library::run_in_memory(Duration::from_millis(10), produce).unwrap();
-                assert_eq!(written.take(&topics::#constant).len(), 1);
+            #[tokio::test]
+            async fn #name() {
+                let service = #handle::in_memory();
+                let producing = produce(service.clone(), testing::context(SERVICE));
+                let outcome = tokio::time::timeout(Duration::from_millis(10), producing).await;
+                assert!(outcome.is_err(), "it runs until the shutdown: {outcome:?}");
+                assert_eq!(service.written(&topics::#constant).len(), 1);
             }
         }
     }
@@ -359,7 +363,7 @@ fn producer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> TokenStr
 /// Sends a sample record to a topic, or inserts it into the outbox; `None` if the schema has no finite value.
 fn send(names: &Names<'_>, topic: TopicId, outbox: Option<Database>) -> Option<TokenStream> {
     let node = &names.topology[topic];
-    let method = names.method(if outbox.is_some() { "insert" } else { "queue" }, topic);
+    let method = names.method(if outbox.is_some() { "insert" } else { "send" }, topic);
     let transaction = outbox.map(|_| quote!(&mut transaction,));
     let examples = Examples::new(names);
     let key = match node.key.value {

@@ -13,24 +13,24 @@ use super::parameter::Parameter;
 use super::{Module, preamble, routes, settings};
 use crate::internal::events::doc;
 
-pub(super) fn modules(names: &Names<'_>, service: &Service, consumer: &Consumer) -> Vec<Module> {
-    vec![("src/lib.rs", library(names, service, consumer)), ("src/routes.rs", routes::module(names, service, consumer))]
+pub(super) fn modules(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &TokenStream) -> Vec<Module> {
+    vec![
+        ("src/lib.rs", library(names, service, consumer, example)),
+        ("src/routes.rs", routes::module(names, service, consumer)),
+    ]
 }
 
-fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
+fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &TokenStream) -> syn::File {
     let Reading { group, start, on_error, .. } = &consumer.reading;
     let handler = preamble::service_type(&service.name);
-    let head = names.library_head(
-        &service.name,
-        service.doc.as_deref(),
-        &format!("Implement [`{handler}`] and pass it to [`run`]."),
-    );
-    let events = names.events_export();
+    let usage = format!("Implement [`{handler}`], and pass it to [`run`], or to [`consumer()`] inside an application.");
+    let head = names.library_head(service, &usage, example);
+    let events = names.crate_exports();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(names.topology, service);
     let topics: Vec<TopicId> = consumer.topics.iter().map(|topic| topic.value).collect();
     let output = (!consumer.produces.is_empty()).then(|| preamble::output_type(&service.name));
-    let methods = topics.iter().map(|topic| method(names, *topic, consumer.batch, output.as_ref()));
+    let methods = topics.iter().map(|topic| method(names, *topic, consumer, output.as_ref()));
     let route_types = routes::types(names, consumer);
     let routes = topics.iter().zip(&route_types).map(|(topic, route)| {
         let constant = names.constant(*topic);
@@ -150,21 +150,22 @@ pub(super) fn record_limit(records: NonZeroU32) -> TokenStream {
     quote!(const { std::num::NonZeroUsize::new(#records).unwrap() })
 }
 
-fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: Option<&Ident>) -> TokenStream {
-    let node = &names.topology[topic];
-    let method = names.handler(topic);
-    let key = names.topic_key(topic);
-    let value = names.topic_value(topic);
+/// The parameter in which a handler receives the records of a topic.
+pub(super) fn parameter(names: &Names<'_>, topic: TopicId, consumer: &Consumer) -> TokenStream {
+    let (key, value) = (names.topic_key(topic), names.topic_value(topic));
     let message = quote!(Message<#key, #value>);
-    let (title, parameter) = match batch {
-        None => (format!(" Handles a record from `{}`.", node.name), quote!(message: #message)),
-        Some(max_records) => (
-            format!(
-                " Handles up to {max_records} records from one partition of `{}`, in order. If the batch fails, its records \
-                 are redelivered one at a time.",
-                node.name
-            ),
-            quote!(messages: Vec<#message>),
+    if consumer.batch.is_some() { quote!(messages: Vec<#message>) } else { quote!(message: #message) }
+}
+
+fn method(names: &Names<'_>, topic: TopicId, consumer: &Consumer, output: Option<&Ident>) -> TokenStream {
+    let node = &names.topology[topic];
+    let (method, parameter) = (names.handler(topic), parameter(names, topic, consumer));
+    let title = match consumer.batch {
+        None => format!(" Handles a record from `{}`.", node.name),
+        Some(max_records) => format!(
+            " Handles up to {max_records} records from one partition of `{}`, in order. If the batch fails, its records \
+             are redelivered one at a time.",
+            node.name
         ),
     };
     let about = about(node.doc.as_deref());

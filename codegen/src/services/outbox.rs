@@ -27,16 +27,19 @@ fn types(database: Database) -> [TokenStream; 3] {
 }
 
 /// `lib.rs` of a producer whose records are inserted into `database`.
-pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer, database: Database) -> syn::File {
+pub(super) fn library(
+    names: &Names<'_>,
+    service: &Service,
+    producer: &Producer,
+    database: Database,
+    example: &TokenStream,
+) -> syn::File {
     let handle = service_type(&service.name);
-    let head = names.library_head(
-        &service.name,
-        service.doc.as_deref(),
-        &format!(
-            "Pass an async function to [`run`]; it receives a [`{handle}`], whose methods insert records into the outbox."
-        ),
+    let usage = format!(
+        "A [`{handle}`] inserts records into the outbox. Connect one inside an application, or receive one from [`run`]."
     );
-    let events = names.events_export();
+    let head = names.library_head(service, &usage, example);
+    let events = names.crate_exports();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(names.topology, service);
     let [kind, connection, pool] = types(database);
@@ -82,11 +85,21 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
             /// # Errors
             ///
             /// Fails if the configuration is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+            pub async fn connect_now(database: &str, config: embed::Config) -> Result<Self, embed::Error> {
+                Ok(Self { outbox: producer().connect_now(database, config).await? })
+            }
+
+            #[doc(hidden)]
             pub async fn connect(database: &str, config: embed::Config) -> Result<embed::Connected<Self>, embed::Error> {
                 Ok(producer().connect(database, config).await?.map(|outbox| Self { outbox }))
             }
 
             #(#methods)*
+
+            /// The handle for health, metrics and shutdown.
+            pub fn service(&self) -> &embed::ServiceHandle {
+                self.outbox.service()
+            }
 
             /// The connection pool. Transactions from any other pool for the same database also work.
             pub fn database(&self) -> &#pool {

@@ -11,6 +11,7 @@ use topology::name::ServiceName;
 use super::names::{Names, ident};
 use crate::internal::crates::{events_alias, rust_name};
 use crate::internal::events::doc;
+use crate::render;
 
 /// The names that generated libraries already use, so that a service's type cannot have them.
 const TAKEN: [&str; 34] = [
@@ -52,9 +53,10 @@ const TAKEN: [&str; 34] = [
 
 impl Names<'_> {
     /// The crate's documentation and lint attributes.
-    pub(super) fn library_head(&self, service: &ServiceName, about: Option<&str>, usage: &str) -> TokenStream {
-        let title = format!(" The service `{service}` of `{}`.", self.topology.name.value);
-        let about = about.map(|text| {
+    pub(super) fn library_head(&self, service: &Service, usage: &str, example: &TokenStream) -> TokenStream {
+        let title = format!(" The service `{}` of `{}`.", service.name, self.topology.name.value);
+        let example = render::crate_example(example);
+        let about = service.doc.as_deref().map(|text| {
             let lines = doc::plain_text(text.trim());
             let lines = lines.lines().map(|line| format!(" {line}"));
             quote!(#![doc = ""] #(#![doc = #lines])*)
@@ -65,15 +67,19 @@ impl Names<'_> {
             #about
             #![doc = ""]
             #![doc = #usage]
+            #example
             #![forbid(unsafe_code)]
             #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
         }
     }
 
-    /// Re-exports the events crate as `events`.
-    pub(super) fn events_export(&self) -> TokenStream {
+    /// Re-exports the events crate as `events`, and the runtime, so that every type in a signature has a path.
+    pub(super) fn crate_exports(&self) -> TokenStream {
         let events = ident(&rust_name(&events_alias(self.topology)));
-        quote!(pub use #events as events;)
+        quote! {
+         pub use #events as events;
+         pub use topology_runtime as runtime;
+        }
     }
 
     /// The `SERVICE` constant, which identifies the service to the runtime.

@@ -13,7 +13,12 @@ use super::flow::Flow;
 use super::names::{Names, StageNames, ident};
 use super::{Module, decider, expressions, flow, preamble, settings};
 
-pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
+pub(super) fn modules(
+    names: &Names<'_>,
+    service: &Service,
+    processor: &Processor,
+    example: &TokenStream,
+) -> Vec<Module> {
     let (stages, processor) = (StageNames::new(processor), &processor.without_unused_keys());
     let flow = Flow::new(names, service, processor, &stages);
     // No expression uses a key that may be null.
@@ -26,7 +31,7 @@ pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processo
     let sites = expressions::sites(names, processor, &stages);
     let has_headers = sites.iter().any(|site| expressions::uses_header(names, site, processor));
     let headers = has_headers.then(|| quote!(.with_headers()));
-    let library = library(names, service, (&flow, headers.as_ref()), &others);
+    let library = library(names, service, (&flow, headers.as_ref()), &others, example);
     let modules = [("src/flow.rs", flow::module(&flow, service)), ("src/lib.rs", library)];
     modules.into_iter().chain(others).collect()
 }
@@ -36,6 +41,7 @@ fn library(
     service: &Service,
     (flow, headers): (&Flow<'_>, Option<&TokenStream>),
     others: &[Module],
+    example: &TokenStream,
 ) -> syn::File {
     let Some(reading) = service.reading() else { return parse_quote!() };
     let aggregate = service.processor().and_then(Processor::aggregate);
@@ -54,10 +60,10 @@ fn library(
         (None, Some(_)) => "Its logic is your implementation of [`Aggregate`]. Call [`run`] to start it.".to_owned(),
         (None, None) => "Its logic is the flow in the manifest. Call [`run`] to start it.".to_owned(),
     };
-    let head = names.library_head(&service.name, service.doc.as_deref(), &usage);
+    let head = names.library_head(service, &usage, example);
     let [enricher, parameter, argument, shared] = enricher.map(with_handler).unwrap_or_default();
     let enrichments = flow.enrichments();
-    let events = names.events_export();
+    let events = names.crate_exports();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(names.topology, service);
     let reads_settings = settings::registration(service);

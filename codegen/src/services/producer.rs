@@ -12,27 +12,25 @@ use super::parameter::Parameter;
 use super::preamble::service_type;
 use super::{Module, outbox, settings};
 
-pub(super) fn modules(names: &Names<'_>, service: &Service, producer: &Producer) -> Vec<Module> {
+pub(super) fn modules(names: &Names<'_>, service: &Service, producer: &Producer, example: &TokenStream) -> Vec<Module> {
     let library = match producer.outbox {
-        Some(database) => outbox::library(names, service, producer, database),
-        None => library(names, service, producer),
+        Some(database) => outbox::library(names, service, producer, database, example),
+        None => library(names, service, producer, example),
     };
     vec![("src/lib.rs", library)]
 }
 
-fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::File {
+fn library(names: &Names<'_>, service: &Service, producer: &Producer, example: &TokenStream) -> syn::File {
     let handle = service_type(&service.name);
-    let head = names.library_head(
-        &service.name,
-        service.doc.as_deref(),
-        &format!("Pass an async function to [`run`]; it receives a [`{handle}`], whose methods send records."),
-    );
-    let events = names.events_export();
+    let usage =
+        format!("A [`{handle}`] sends records. Connect one inside an application, or receive one from [`run`].");
+    let head = names.library_head(service, &usage, example);
+    let events = names.crate_exports();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(names.topology, service);
     let topics: Vec<TopicId> = producer.topics.iter().map(|topic| topic.value).collect();
     let topic = topics.iter().any(|topic| names.topology[*topic].tombstones).then(|| quote!(Topic,));
-    let methods = topics.iter().map(|topic| methods(names, *topic));
+    let (methods, former): (TokenStream, TokenStream) = topics.iter().map(|topic| methods(names, *topic)).unzip();
     let registered = topics.iter().map(|topic| names.constant(*topic));
     let command_topics = command_topics(names, producer);
     let command_methods = command_topics.iter().map(|(topic, aggregate)| ask(names, *topic, aggregate));
@@ -75,16 +73,30 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
         }
 
         impl #handle {
-            /// Connects from an application that has its own `main` and Tokio runtime.
+            /// Connects inside an application, and waits until the topics exist and their schemas are registered.
             ///
             /// # Errors
             ///
             /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
-            pub async fn connect(config: embed::Config) -> Result<embed::Connected<Self>, embed::Error> {
-                Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+            pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+                Ok(Self { producer: producer().connect_now(config).await? })
             }
 
-            #(#methods)*
+            /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+            ///
+            /// # Errors
+            ///
+            /// Fails if the configuration is not valid, or outside a Tokio runtime.
+            pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+                Ok(Self { producer: producer().connect_lazy(config)? })
+            }
+
+            /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+            pub fn in_memory() -> Self {
+                Self { producer: producer().in_memory() }
+            }
+
+            #methods
             #(#command_methods)*
 
             /// Waits until the brokers have acknowledged the records that were queued before the call.
@@ -94,6 +106,24 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             /// Fails if a record that this task has queued was not written, or another that no flush has reported.
             pub async fn flush(&self) -> Result<(), SendError> {
                 self.producer.flush().await
+            }
+
+            /// The handle for health, metrics and shutdown.
+            pub fn service(&self) -> &embed::ServiceHandle {
+                self.producer.service()
+            }
+
+            /// Takes the records that a client [in memory](Self::in_memory) has written to a topic since the last call.
+            ///
+            /// # Panics
+            ///
+            /// If the client writes to a cluster.
+            #[track_caller]
+            pub fn written<K: runtime::Format, V: runtime::Format>(
+                &self,
+                topic: &runtime::Topic<K, V>,
+            ) -> Vec<runtime::Message<K::Value, V::Value>> {
+                self.producer.written(topic)
             }
         }
 
@@ -109,25 +139,29 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             producer().run(|producer, context| service(#handle { producer }, context))
         }
 
-        /// Runs `service` in a test, without a cluster, and returns the records that it produced.
-        ///
-        /// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
-        ///
-        /// # Errors
-        ///
-        /// Returns the error of `service`.
+        fn producer() -> ProducerService {
+            ProducerService::new(SERVICE)
+                #(.topic(topics::#registered))*
+                #(#owners)*
+        }
+
+        /// The forms of earlier releases.
+        #[doc(hidden)]
+        impl #handle {
+            pub async fn connect(config: embed::Config) -> Result<embed::Connected<Self>, embed::Error> {
+                Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+            }
+
+            #former
+        }
+
+        #[doc(hidden)]
         pub fn run_in_memory<F, Fut>(limit: std::time::Duration, service: F) -> Result<testing::Written, HandlerError>
         where
             F: FnOnce(#handle, Context) -> Fut + Send,
             Fut: Future<Output = Result<(), HandlerError>> + Send,
         {
             producer().run_in_memory(limit, |producer, context| service(#handle { producer }, context))
-        }
-
-        fn producer() -> ProducerService {
-            ProducerService::new(SERVICE)
-                #(.topic(topics::#registered))*
-                #(#owners)*
         }
     }
 }
@@ -163,104 +197,69 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     }
 }
 
-/// The methods of a topic: queueing and sending a value, and deleting a key if the topic allows tombstones.
-fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
+/// The methods of a topic, which send a value, and a tombstone if the topic allows that. The second part has those of
+/// earlier releases.
+fn methods(names: &Names<'_>, topic: TopicId) -> (TokenStream, TokenStream) {
     let node = &names.topology[topic];
     let key = Parameter::key(names, node);
     let value = Parameter::value(names, node);
-    let about = about(node.doc.as_deref());
     let constant = names.constant(topic);
-    if !node.tombstones {
-        let to = quote!(topics::#constant);
-        return pair(names, topic, &Verb::SEND, about.as_ref(), &to, [&key, &value]);
-    }
-    let (key_format, value_format) = (&key.format, &value.format);
-    let values = quote!(Topic::<#key_format, #value_format>::new(topics::#constant.name()));
-    let tombstones = quote!(Topic::<#key_format, format::Nothing>::new(topics::#constant.name()));
-    let sends = pair(names, topic, &Verb::SEND, about.as_ref(), &values, [&key, &value]);
-    let deletes = pair(names, topic, &Verb::DELETE, None, &tombstones, [&key, &Parameter::nothing()]);
-    quote!(#sends #deletes)
-}
-
-/// The wording of an operation in the names and doc comments of its two methods.
-struct Verb {
-    queue: &'static str,
-    send: &'static str,
-    what: &'static str,
-    means: &'static str,
-}
-
-impl Verb {
-    const SEND: Self = Self { queue: "queue", send: "send", what: "a record", means: "" };
-    const DELETE: Self = Self {
-        queue: "tombstone",
-        send: "delete",
-        what: "a tombstone",
-        means: ", which deletes the key from tables that read the topic",
+    let to = |value: &Parameter| {
+        let (key, value) = (&key.format, &value.format);
+        if node.tombstones {
+            quote!(Topic::<#key, #value>::new(topics::#constant.name()))
+        } else {
+            quote!(topics::#constant)
+        }
     };
-}
-
-/// The two methods of an operation: one queues the record, for throughput, and the other waits for the acknowledgement.
-fn pair(
-    names: &Names<'_>,
-    topic: TopicId,
-    verb: &Verb,
-    about: Option<&TokenStream>,
-    to: &TokenStream,
-    [key, value]: [&Parameter; 2],
-) -> TokenStream {
-    let Verb { what, means, .. } = verb;
-    let name = &names.topology[topic].name;
-    let queue_title = format!(" Queues {what} for `{name}`{means}. `.await` resolves once it is queued.");
-    let send_title = format!(" Sends {what} to `{name}`{means}. Resolves when the brokers acknowledge it.");
-    let [queue, send] = [verb.queue, verb.send].map(|verb| names.method(verb, topic));
-    let [key_parameter, value_parameter] = [&key.declared, &value.declared];
-    let (key_format, value_format) = (&key.format, &value.format);
-    let (queued_key, queued_value) = (&key.queued, &value.queued);
-    let (sent_key, sent_value) = (&key.sent, &value.sent);
-    let (generic, own, lifetime) = if key.is_borrowed || value.is_borrowed {
-        (quote!(<'a>), quote!(&'a self), quote!('a))
-    } else {
-        (TokenStream::new(), quote!(&self), quote!('_))
+    // `call` is the method of the runtime, and `future` the type that it returns.
+    let method = |verb: &str, value: &Parameter, [call, future]: &[TokenStream; 2]| {
+        let (name, to) = (names.method(verb, topic), to(value));
+        let (generic, own, lifetime) = if key.is_borrowed || value.is_borrowed {
+            (quote!(<'a>), quote!(&'a self), quote!('a))
+        } else {
+            (TokenStream::new(), quote!(&self), quote!('_))
+        };
+        let Parameter { borrowed: key_parameter, queued: key, format: key_format, .. } = &key;
+        let Parameter { borrowed: value_parameter, queued: value, format: value_format, .. } = value;
+        quote! {
+            pub fn #name #generic(#own, #key_parameter #value_parameter) -> topology_runtime::#future<#lifetime, #key_format, #value_format> {
+                self.producer.#call(&#to, #key, #value)
+            }
+        }
     };
-    let all = (verb.queue == Verb::SEND.queue).then(|| all(names, topic, to, [key, value]));
-    let [borrowed_key, borrowed_value] = [&key.borrowed, &value.borrowed];
-    quote! {
-        #[doc = #queue_title]
+    let (sending, queueing) = ([quote!(record), quote!(Sending)], [quote!(queue), quote!(Queueing)]);
+    let title = format!(" Sends a record to `{}`.", node.name);
+    let (about, send) = (about(node.doc.as_deref()), method("send", &value, &sending));
+    let mut current = quote! {
+        #[doc = #title]
         #about
         #[doc = ""]
-        #[doc = " Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or"]
-        #[doc = " by the exit code."]
-        pub fn #queue #generic(#own, #borrowed_key #borrowed_value) -> topology_runtime::Queueing<#lifetime, #key_format, #value_format> {
-            self.producer.queue(&#to, #queued_key, #queued_value)
-        }
-
-        #all
-
-        #[doc = #send_title]
-        #about
-        #[doc = ""]
-        #[doc = " Each sequential call costs one round trip to the broker."]
-        pub async fn #send(&self, #key_parameter #value_parameter) -> Result<Delivery, SendError> {
-            self.producer.send(&#to, #sent_key, #sent_value).await
-        }
+        #[doc = " The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and"]
+        #[doc = " `.queue().await` only until the record is queued."]
+        #send
+    };
+    let mut former = method("queue", &value, &queueing);
+    former.extend(queue_all(names, topic, &to(&value), [&key, &value]));
+    if node.tombstones {
+        let title =
+            format!(" Sends a tombstone to `{}`, which deletes the key from tables that read the topic.", node.name);
+        let delete = method("delete", &Parameter::nothing(), &sending);
+        current.extend(quote!(#[doc = #title] #delete));
+        former.extend(method("tombstone", &Parameter::nothing(), &queueing));
     }
+    (current, former)
 }
 
 /// The methods that queue all items of an iterator or a stream.
-fn all(names: &Names<'_>, topic: TopicId, to: &TokenStream, [key, value]: [&Parameter; 2]) -> TokenStream {
-    let name = &names.topology[topic].name;
+fn queue_all(names: &Names<'_>, topic: TopicId, to: &TokenStream, [key, value]: [&Parameter; 2]) -> TokenStream {
     let [all, stream] = ["queue_all", "queue_stream"].map(|verb| names.method(verb, topic));
-    let all_title = format!(" Queues every key-value pair of an iterator for `{name}`.");
-    let stream_title = format!(" Queues every key-value pair of a stream for `{name}` as it arrives.");
     let (key, value) = (&key.owned, &value.owned);
     quote! {
-        #[doc = #all_title]
         pub async fn #all(&self, records: impl IntoIterator<Item = (#key, #value)>) -> Result<(), SendError> {
             self.producer.queue_all(&#to, records).await
         }
 
-        #[doc = #stream_title]
         pub async fn #stream(
             &self,
             records: impl topology_runtime::Stream<Item = (#key, #value)>,

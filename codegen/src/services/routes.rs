@@ -26,6 +26,8 @@ pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) 
     let types = types(names, consumer);
     let routes =
         consumer.topics.iter().zip(&types).map(|(topic, name)| route(names, service, consumer, (topic.value, name)));
+    let handler = preamble::service_type(&service.name);
+    let forwards = consumer.topics.iter().map(|topic| forward(names, service, consumer, topic.value));
     parse_quote! {
         #![doc = #title]
 
@@ -35,7 +37,35 @@ pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) 
         use topology_runtime::format;
 
         #(#routes)*
+
+        impl<H: crate::#handler> crate::#handler for Arc<H> {
+            #(#forwards)*
+        }
     }
+}
+
+/// The method with which an `Arc` passes the records of a topic to the handler that it holds.
+fn forward(names: &Names<'_>, service: &Service, consumer: &Consumer, topic: TopicId) -> TokenStream {
+    let (method, (name, message)) = (names.handler(topic), input(names, consumer, topic));
+    let output = (!consumer.produces.is_empty()).then(|| preamble::output_type(&service.name));
+    let (parameter, argument) = output.map(|output| (quote!(output: crate::#output<'_>,), quote!(, output))).unzip();
+    quote! {
+        fn #method(
+            &self,
+            #name: #message,
+            context: &topology_runtime::Context,
+            #parameter
+        ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+            H::#method(self, #name, context #argument)
+        }
+    }
+}
+
+/// The name and the type of the parameter with the records.
+fn input(names: &Names<'_>, consumer: &Consumer, topic: TopicId) -> (TokenStream, TokenStream) {
+    let (key, value) = (names.topic_key(topic), names.topic_value(topic));
+    let message = quote!(topology_runtime::Message<#key, #value>);
+    if consumer.batch.is_some() { (quote!(messages), quote!(Vec<#message>)) } else { (quote!(message), message) }
 }
 
 /// The names of the route types, in the order of the consumer's topics: `PaymentsRoute`.
@@ -51,12 +81,8 @@ fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, rout
     let (key, value) = (names.key_format(node.key.value), names.value_format(node));
     let value = if node.tombstones { quote!(format::Nullable<#value>) } else { value };
     let key = if node.has_null_keys() { quote!(format::Nullable<#key>) } else { key };
-    let (owned_key, owned_value) = (names.topic_key(topic), names.topic_value(topic));
-    let message = quote!(topology_runtime::Message<#owned_key, #owned_value>);
-    let (implemented, name, message) = match consumer.batch {
-        None => (quote!(Handler), quote!(message), message),
-        Some(_) => (quote!(BatchHandler), quote!(messages), quote!(Vec<#message>)),
-    };
+    let (name, message) = input(names, consumer, topic);
+    let implemented = if consumer.batch.is_some() { quote!(BatchHandler) } else { quote!(Handler) };
     let doc = format!(" The route for `{}`.", node.name);
     let (parameter, argument) = if consumer.produces.is_empty() {
         (quote!(_), TokenStream::new())
@@ -75,7 +101,7 @@ fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, rout
                 context: &topology_runtime::Context,
                 #parameter: &mut topology_runtime::Output,
             ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-                self.0.#method(#name, context #argument)
+                H::#method(&self.0, #name, context #argument)
             }
         }
     }

@@ -22,6 +22,17 @@ debug = false
 
 #[test]
 fn awkward_names_and_a_new_project_compile_without_a_warning() {
+    let workspace = projects();
+    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings", "-D", "missing_docs"]);
+    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
+}
+
+#[test]
+fn the_examples_in_their_documentation_compile() {
+    projects().expect_success(&["test", "--workspace", "--doc"]);
+}
+
+fn projects() -> Workspace {
     let workspace = Workspace::new();
     std::fs::write(workspace.path("Cargo.toml"), WORKSPACE).expect("files can be written");
     workspace.write("awkward", &without_workspace(awkward()));
@@ -34,9 +45,7 @@ fn awkward_names_and_a_new_project_compile_without_a_warning() {
     let created = new_project(&"brand-new".parse().expect("it is a name"));
     workspace.write("new", &created);
     workspace.write("new", &without_workspace(files(&load(&workspace.path("new/topology.yaml")))));
-
-    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings", "-D", "missing_docs"]);
-    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
+    workspace
 }
 
 /// One snapshot contains every file of the services.

@@ -27,6 +27,11 @@ public final class {{class}} {
         public void flush() {
             sender.flush();
         }
+
+        /** The records that a producer from {@code inMemory} has written to a topic since the last call. */
+        public <K, V> List<Message<K, V>> written(Topic<K, V> topic) {
+            return sender.written(topic);
+        }
     }
 
     /** Writes without blocking. A failure completes the future, and cancelling it does not withdraw the record. */
@@ -79,6 +84,11 @@ public final class {{class}} {
     /** Connects inside an application, and waits up to 30 seconds for the topics and their schemas. */
     public static Connected connect(Connection connection) {
         return new Connected(declare().connect(connection));
+    }
+
+    /** A producer for a test, which needs no cluster. Its method {@code written} returns the records. */
+    public static Connected inMemory() {
+        return new Connected(declare().inMemory());
     }
 
     /** Runs the source without a cluster, for a test, and asks it to stop after some time. */

@@ -4,7 +4,8 @@
 //! connections fail. Keys are partitioned by murmur2, as in the Java client, unless their topic has another
 //! partitioner.
 //!
-//! * `queueing`: the future that enqueues a record.
+//! * `methods`: the calls that user code sends records with.
+//! * `sending`: the builder of a record. `queueing`: the future that enqueues it. `startup`: waits for a connection.
 //! * `delivery`: the result of sending a record.
 //! * `flush`, `queued`, `lost`: flushing, what a flush waits for, and which calls report a failure.
 //! * `acks`: the acknowledgements of a task's output. `ack_watch` reports those that are overdue.
@@ -30,6 +31,7 @@ pub(crate) mod delivery;
 mod gate;
 pub(crate) mod limits;
 mod lost;
+mod methods;
 mod flush;
 pub(crate) mod format_gate;
 pub(crate) mod packing;
@@ -39,20 +41,19 @@ pub(crate) mod probe;
 mod progress;
 mod queued;
 mod queueing;
+mod sending;
 #[cfg(feature = "opentelemetry")]
 mod spans;
+pub(crate) mod startup;
 pub(crate) mod target;
 pub(crate) mod transactor;
 
 use std::any::Any;
 use std::fmt;
-use std::future::poll_fn;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
 use auth::kafka::ClientConfig;
-use futures_core::Stream;
 use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::oneshot;
 
@@ -64,6 +65,7 @@ use crate::schema::constant_headers::ConstantHeader;
 use crate::schema::format::{Format, Presence};
 use crate::schema::topic::{Partitioner, Topic};
 use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::embed::ServiceHandle;
 use crate::service::{Service, ServiceError};
 use client::ProducerClient;
 use delivery::Ticket;
@@ -78,17 +80,18 @@ pub(crate) use broadcast::BroadcastContent;
 pub(crate) use buffer::RecordBuffer;
 pub use delivery::Delivery;
 pub use queueing::{Payload, Queueing};
+pub use sending::Sending;
 
 /// The maximum size of a single-record batch, excluding the record's key, value and headers.
 const BATCH_OVERHEAD: usize = 128;
-
-/// The initial size of the buffer of a `send`, in bytes. An empty buffer would be reallocated several times per record.
-const ENCODING_CAPACITY: usize = 512;
 
 /// Sends records to Kafka. It is cheap to clone, and can be used from any task.
 #[derive(Clone)]
 pub struct Producer {
     pub(crate) shared: Arc<Shared>,
+    /// Only the clones of user code have these.
+    service: Option<ServiceHandle>,
+    startup: Option<startup::Startup>,
 }
 
 /// A client that a higher layer attaches to a producer. The producer does not know its type.
@@ -173,7 +176,7 @@ impl Producer {
             #[cfg(feature = "opentelemetry")]
             tracer: None,
         };
-        Self { shared: Arc::new(shared) }
+        Self { shared: Arc::new(shared), service: None, startup: None }
     }
 
     /// Attaches extensions. It has no effect once the producer has been cloned.
@@ -194,72 +197,6 @@ impl Producer {
         let Target::Memory(memory) = &self.shared.client else { return Vec::new() };
         let written = memory.take().into_iter();
         written.map(|(topic, record)| (self.shared.topics[topic].topic, record)).collect()
-    }
-
-    /// Enqueues one record without waiting for its acknowledgement. Use this method to send many records.
-    ///
-    /// Records with the same key keep the order in which they were queued. If the queue is full (50,000 records or 32
-    /// MiB), the future waits for space. A later delivery failure is reported by the next call, by
-    /// [`flush`](Self::flush), or by the exit code of the service. You can set headers, a timestamp and a partition
-    /// before `.await`.
-    pub fn queue<'a, K: Format, V: Format>(
-        &'a self,
-        topic: &Topic<K, V>,
-        key: Payload<'a, K>,
-        value: Payload<'a, V>,
-    ) -> Queueing<'a, K, V> {
-        Queueing::new(self, *topic, key, value)
-    }
-
-    /// Queues each record of an iterator, as [`queue`](Self::queue) does.
-    ///
-    /// # Errors
-    ///
-    /// Fails as `queue` does. The records before the error are queued; the rest are not.
-    pub async fn queue_all<K: Format, V: Format>(
-        &self,
-        topic: &Topic<K, V>,
-        records: impl IntoIterator<Item = (K::Value, V::Value)>,
-    ) -> Result<(), SendError> {
-        for (key, value) in records {
-            self.queue(topic, Payload::Given(key), Payload::Given(value)).await?;
-        }
-        Ok(())
-    }
-
-    /// Queues each record of a stream as it arrives, as [`queue`](Self::queue) does.
-    ///
-    /// # Errors
-    ///
-    /// Fails as [`queue_all`](Self::queue_all) does.
-    pub async fn queue_stream<K: Format, V: Format>(
-        &self,
-        topic: &Topic<K, V>,
-        records: impl Stream<Item = (K::Value, V::Value)>,
-    ) -> Result<(), SendError> {
-        let mut records = pin!(records);
-        while let Some((key, value)) = poll_fn(|context| records.as_mut().poll_next(context)).await {
-            self.queue(topic, Payload::Given(key), Payload::Given(value)).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends one record and resolves when all in-sync replicas have it.
-    ///
-    /// Records with the same key keep the order in which their `send` was first polled. If the client's queue is full
-    /// (50,000 records or 32 MiB), the future waits for space. Dropping the future does not cancel a record that is
-    /// already queued. Each awaited call costs a round trip; to send many records, use [`queue`](Self::queue).
-    pub async fn send<K: Format, V: Format>(
-        &self,
-        topic: &Topic<K, V>,
-        key: &K::Borrowed,
-        value: &V::Borrowed,
-    ) -> Result<Delivery, SendError> {
-        let mut bytes = Vec::with_capacity(ENCODING_CAPACITY);
-        let (topic, key, encoded) = self.encode(topic, key, value, &mut bytes)?;
-        let headers = self.constant_headers::<V>(topic, value);
-        let record = Outgoing { topic, key: key.of(&bytes), value: encoded.of(&bytes), headers, ..Outgoing::default() };
-        self.deliver(&record).await
     }
 
     /// Writes one record, and resolves when all in-sync replicas have it.

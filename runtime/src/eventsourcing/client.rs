@@ -291,6 +291,11 @@ impl Producer {
         id: &K::Borrowed,
         command: &V::Borrowed,
     ) -> CommandRequest<'_> {
+        if self.is_starting() {
+            let reason = "the producer has not connected yet".to_owned();
+            let request = Err(SendError::Unavailable { topic: topic.cluster_name().to_owned(), reason });
+            return CommandRequest { producer: self, topic: topic.cluster_name(), request };
+        }
         let mut bytes = Vec::new();
         let request = self.encode(topic, id, command, &mut bytes).and_then(|(topic, key, value)| {
             self.check_open(topic)?;

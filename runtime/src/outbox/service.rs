@@ -25,6 +25,7 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::backoff::Backoff;
 use crate::service::context::{Context, ServiceInfo};
+use crate::service::embed::{ErrorKind, ServiceHandle};
 use crate::service::readiness::Need;
 use crate::service::signal::StopSignal;
 use crate::service::{self, Service, ServiceError, ShutdownDeadline, embed};
@@ -72,7 +73,11 @@ impl<D: Storage> OutboxService<D> {
     {
         service::run(self.info, async |service| {
             let service = Arc::new(service);
-            self.serve(url, &service, async |outbox| drive(&service, produce(outbox, service.context())).await).await
+            let work = async |outbox| {
+                let outbox = Outbox { service: Some(ServiceHandle::of_process(&service)), ..outbox };
+                drive(&service, produce(outbox, service.context())).await
+            };
+            self.serve(url, &service, work).await
         })
     }
 
@@ -81,12 +86,21 @@ impl<D: Storage> OutboxService<D> {
     /// # Errors
     ///
     /// Fails if the configuration or the URL is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+    pub async fn connect_now(self, url: &str, config: embed::Config) -> Result<Outbox<D>, embed::Error> {
+        Ok(Outbox::clone(&*self.connect(url, config).await?))
+    }
+
+    /// As [`connect_now`](Self::connect_now), with the outbox in a wrapper.
+    #[doc(hidden)]
     pub async fn connect(self, url: &str, config: embed::Config) -> Result<embed::Connected<Outbox<D>>, embed::Error> {
         if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::CurrentThread) {
-            return Err(embed::Error("the relay of an outbox needs a multi-threaded Tokio runtime".to_owned()));
+            return Err(embed::Error::new(
+                ErrorKind::Config,
+                "the relay of an outbox needs a multi-threaded Tokio runtime",
+            ));
         }
         let url = url.to_owned();
-        embed::connect(self.info, config, async move |service, connected| {
+        let connected = embed::connect(self.info, config, async move |service, connected| {
             let service = Arc::new(service);
             let share = async |outbox| {
                 connected.send(outbox).ok();
@@ -95,7 +109,9 @@ impl<D: Storage> OutboxService<D> {
             };
             self.serve(&url, &service, share).await
         })
-        .await
+        .await?;
+        let service = Some(connected.service().clone());
+        Ok(connected.map(|outbox| Outbox { service, ..outbox }))
     }
 
     /// Runs the relay while `work` uses the outbox.
@@ -112,7 +128,7 @@ impl<D: Storage> OutboxService<D> {
         let database = PoolOptions::new().connect_lazy_with(options.clone());
         let mut relay = tokio::spawn(Relay::<D>::new(service, &shared, options, finishing.clone()).run());
         service.readiness().started();
-        let outcome = work(Outbox { shared, database }).await;
+        let outcome = work(Outbox { shared, database, service: None }).await;
         finishing.set();
         // Use a timer of the watch thread, because the application's runtime may be shutting down.
         let overdue = service.watch().spawn(async { sleep(ShutdownDeadline::FLUSH).await });
@@ -141,11 +157,12 @@ impl<D: Storage> OutboxService<D> {
     {
         let stop_signal = StopSignal::new();
         let context = Context::new(self.info, "0".to_owned(), stop_signal.clone());
+        let service = Some(ServiceHandle::in_memory(self.info, || {}));
         let (options, shared) = (D::options(url)?, self.shared());
         let mut connection = options.connect().await?;
         D::create_tables(&mut connection).await?;
         let database = PoolOptions::new().connect_lazy_with(options);
-        let mut producing = pin!(produce(Outbox { shared: Arc::clone(&shared), database }, context));
+        let mut producing = pin!(produce(Outbox { shared: Arc::clone(&shared), database, service }, context));
         let outcome = timeout(limit, &mut producing).await;
         if outcome.is_err() {
             stop_signal.set();

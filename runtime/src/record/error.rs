@@ -6,7 +6,8 @@ use std::fmt;
 /// The error of a handler, which is either retryable or permanent.
 ///
 /// Every [`Error`] converts into a retryable `HandlerError`, so `?` works in handlers. Like `anyhow::Error`, this type
-/// does not implement `Error` itself.
+/// does not implement `Error` itself. Neither do `anyhow::Error` and `Box<dyn Error + Send + Sync>`, so they need
+/// `.map_err(HandlerError::retry)?`.
 ///
 /// ```
 /// use topology_runtime::HandlerError;

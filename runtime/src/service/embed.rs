@@ -1,12 +1,13 @@
 //! Runs services inside an application that has its own `main`.
 //!
-//! A producer's `connect` returns a [`Connected`] client. [`Consumer::spawn`](crate::Consumer::spawn) and
-//! [`Processor::spawn`](crate::Processor::spawn) return a [`ServiceHandle`]. Handlers run on the application's Tokio runtime.
-//! Nothing here installs a signal handler or a tracing subscriber, opens a port, or exits the process.
+//! [`Consumer::spawn`](crate::Consumer::spawn), [`Processor::spawn`](crate::Processor::spawn) and
+//! [`Producer::service`](crate::Producer::service) return a [`ServiceHandle`]. Handlers run on the application's Tokio runtime.
+//! Nothing here installs a signal handler or a tracing subscriber, opens a port, reads the command line or exits the process.
 //!
 //! Await [`ServiceHandle::shutdown`] before `main` returns: it reports whether queued records were delivered.
 
 mod config;
+mod error;
 mod handle;
 mod probes;
 
@@ -22,26 +23,17 @@ use tokio::time::{sleep, timeout};
 use super::context::ServiceInfo;
 use super::readiness::{Need, Readiness};
 use super::{Routes, Service, ServiceError, Shutdown, ShutdownDeadline, logging, no_routes, panics};
-use crate::record::error::Chain;
 use handle::StopOnDrop;
 
+pub use axum::Router;
 pub use config::Config;
+pub use error::{Error, ErrorKind};
 pub use handle::{Health, ServiceHandle};
 pub use probes::router;
 
-/// Why a service could not start, or has failed. The message includes the causes.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Error(pub(crate) String);
-
-impl Error {
-    pub(crate) fn of(error: &ServiceError) -> Self {
-        Self(Chain(error).to_string())
-    }
-}
-
 /// A connected client together with its running service. It dereferences to the client, and is cheap to clone.
 #[derive(Clone, Debug)]
+#[doc(hidden)]
 pub struct Connected<C> {
     client: C,
     service: ServiceHandle,
@@ -77,10 +69,24 @@ pub(crate) fn spawn<F>(info: ServiceInfo, config: Config, routes: Routes, body: 
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError> + Send + 'static,
 {
-    let runtime = Handle::try_current()
-        .map_err(|_| Error(format!("cannot start `{}` outside a Tokio runtime; use `run` instead", info.name)))?;
-    super::admin_arguments::refuse(info).map_err(|error| Error::of(&error))?;
-    let service = config.into_service(info).map_err(|error| Error::of(&error))?;
+    start(create(info, config)?, routes, body)
+}
+
+/// Validates the configuration of a service that will run on the current Tokio runtime.
+pub(crate) fn create(info: ServiceInfo, config: Config) -> Result<Service, Error> {
+    if Handle::try_current().is_err() {
+        let message = format!("cannot start `{}` outside a Tokio runtime; use `run` instead", info.name);
+        return Err(Error::new(ErrorKind::Config, message));
+    }
+    config.into_service(info).map_err(|error| Error::of(&error))
+}
+
+/// As [`spawn`], for the result of [`create`].
+pub(crate) fn start<F>(service: Service, routes: Routes, body: F) -> Result<ServiceHandle, Error>
+where
+    F: AsyncFnOnce(Service) -> Result<(), ServiceError> + Send + 'static,
+{
+    let (runtime, info) = (Handle::current(), service.context.service());
     let (publish, outcome) = watch::channel(None);
     let (finish, finished) = oneshot::channel();
     let handle = ServiceHandle::new(&service, routes, outcome.clone());
@@ -113,11 +119,7 @@ where
     match timeout(limit, client).await {
         Ok(Ok(client)) => Ok(Connected { client, service }),
         Ok(Err(_)) => Err(service.early_stop().await),
-        Err(_) => {
-            let Health { reasons, last_error, .. } = service.health();
-            let reasons: Vec<String> = reasons.into_iter().chain(last_error).collect();
-            Err(Error(format!("`{}` did not connect within {limit:?}: {}", info.name, reasons.join("; "))))
-        }
+        Err(_) => Err(service.timed_out(limit)),
     }
 }
 

@@ -1,9 +1,14 @@
 //! Writes logs to stderr, as text or JSON.
 
+mod record_span;
+
 use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tracing_subscriber::EnvFilter;
+
+pub(crate) use record_span::RecordPosition;
+use record_span::WithRecord;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum LogFormat {
@@ -44,10 +49,18 @@ pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
     let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
     // Stores on disk report the errors of `lsm_tree` themselves, with the path and the consequences.
     let filter = filter.add_directive("lsm_tree=off".parse().expect("it is a directive"));
+    let filter = filter.add_directive(format!("{}=off", record_span::TARGET).parse().expect("it is a directive"));
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
     let installed = match format {
-        LogFormat::Text => builder.with_ansi(false).with_target(false).try_init(),
-        LogFormat::Json => builder.json().flatten_event(true).with_current_span(false).try_init(),
+        LogFormat::Text => {
+            builder.with_ansi(false).with_target(false).map_event_format(|it| WithRecord(it, format)).try_init()
+        }
+        LogFormat::Json => builder
+            .json()
+            .flatten_event(true)
+            .with_current_span(false)
+            .map_event_format(|it| WithRecord(it, format))
+            .try_init(),
     };
     // A subscriber that a test or the user's `main` has already installed stays in place.
     IS_JSON.fetch_or(installed.is_ok() && format == LogFormat::Json, Ordering::Relaxed);

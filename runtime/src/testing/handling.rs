@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::runtime::Handle;
 use tokio::sync::mpsc::unbounded_channel;
 
 use super::{DeadLetter, Harness, Outcome, context};
@@ -14,10 +15,19 @@ use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
 
 impl Harness {
-    /// Processes records, and then whatever the service produces to its own inputs.
-    pub(super) fn handle(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
+    /// Runs `work` on the harness's own runtime.
+    pub(super) fn block_on<T>(&mut self, work: impl AsyncFnOnce(&mut Self) -> T) -> T {
+        Arc::clone(&self.executor).block_on(work(self))
+    }
+
+    pub(super) fn handle_blocking(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
+        self.block_on(async |harness| harness.handle(topic, records).await)
+    }
+
+    /// Processes records on the current runtime, and then whatever the service produces to its own inputs.
+    pub(super) async fn handle(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
         let outcome = self.enqueue(topic, records);
-        self.drain(outcome)
+        self.drain(outcome).await
     }
 
     /// Appends records to their partitions. Records of global tables and past events take effect at once.
@@ -39,10 +49,10 @@ impl Harness {
 
     /// Runs tasks until none is runnable. Returns `outcome` unless it is [`Outcome::Done`], and otherwise the first
     /// other outcome of a task.
-    pub(super) fn drain(&mut self, mut outcome: Outcome) -> Outcome {
+    pub(super) async fn drain(&mut self, mut outcome: Outcome) -> Outcome {
         while let Some((topic, partition)) = self.runnable.pop_front() {
             self.reset_idle_time(topic, partition);
-            let next = self.run_task((topic, partition), None);
+            let next = self.run_task((topic, partition), None).await;
             if outcome == Outcome::Done {
                 outcome = next;
             }
@@ -51,7 +61,11 @@ impl Harness {
     }
 
     /// Runs a partition's task on its uncommitted records. With `idle_time`, the task acts as if idle for that long.
-    pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), idle_time: Option<Duration>) -> Outcome {
+    pub(super) async fn run_task(
+        &mut self,
+        (topic, partition): (&'static str, i32),
+        idle_time: Option<Duration>,
+    ) -> Outcome {
         let (shutdown, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
         let (skip_reasons, skipped) = std::sync::mpsc::channel();
         let task_context = Arc::new(TaskContext {
@@ -71,19 +85,14 @@ impl Harness {
             let (route, record_queue) = (Arc::clone(self.route(topic)), RecordQueue::Given(records, None));
             (
                 topic,
-                route.spawn(
-                    Arc::clone(&partition_state),
-                    record_queue,
-                    Arc::clone(&task_context),
-                    self.runtime.handle(),
-                ),
+                route.spawn(Arc::clone(&partition_state), record_queue, Arc::clone(&task_context), &Handle::current()),
                 partition_state,
             )
         };
         let tasks: Vec<_> = self.route(topic).co_partitioned_topics().into_iter().map(spawn).collect();
         let mut partition_states = Vec::new();
         for (topic, task, partition_state) in tasks {
-            self.runtime.block_on(task).expect("handler panics are caught and reported as outcomes");
+            task.await.expect("handler panics are caught and reported as outcomes");
             partition_states.push((topic, partition_state));
         }
         let error = shutdown.error();

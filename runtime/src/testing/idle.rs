@@ -19,24 +19,27 @@ impl Harness {
     }
 
     /// Advances time, closing windows and firing timers. Returns the failures.
-    pub(super) fn advance_idle_time(&mut self, time: Duration) -> Vec<Outcome> {
+    pub(super) async fn advance_idle_time(&mut self, time: Duration) -> Vec<Outcome> {
         let (end, step) = (self.now + time, (time / MAX_STEPS).max(MIN_STEP));
         let mut outcomes = Vec::new();
         while self.now < end && !matches!(outcomes.last(), Some(Outcome::Stopped(_))) {
             self.now = end.min(self.now + step);
-            outcomes.extend(self.tick());
+            outcomes.extend(self.tick().await);
         }
         self.now = end;
         outcomes
     }
 
     /// Runs every idle task once. Returns the first outcome other than [`Outcome::Done`].
-    fn tick(&mut self) -> Option<Outcome> {
-        let topic_partitions: Vec<(&'static str, i32)> = self.last_record_at.keys().copied().collect();
-        topic_partitions.into_iter().find_map(|topic_partition| {
-            let outcome =
-                self.run_task(topic_partition, Some(self.now.saturating_sub(self.last_record_at[&topic_partition])));
-            Some(self.drain(outcome)).filter(|outcome| *outcome != Outcome::Done)
-        })
+    async fn tick(&mut self) -> Option<Outcome> {
+        let tasks: Vec<(&'static str, i32)> = self.last_record_at.keys().copied().collect();
+        for task in tasks {
+            let outcome = self.run_task(task, Some(self.now.saturating_sub(self.last_record_at[&task]))).await;
+            let outcome = self.drain(outcome).await;
+            if outcome != Outcome::Done {
+                return Some(outcome);
+            }
+        }
+        None
     }
 }

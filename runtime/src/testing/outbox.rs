@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Written, register, runtime};
+use super::executor::Executor;
+use super::{Written, register};
 use crate::outbox::{Outbox, OutboxService, Storage};
 use crate::record::error::HandlerError;
 use crate::service::context::Context;
@@ -23,6 +24,6 @@ impl<D: Storage> OutboxService<D> {
         Fut: Future<Output = Result<(), HandlerError>> + Send,
     {
         register(&self.topics, &BTreeMap::new());
-        runtime().block_on(self.run_without_relay(url, limit, produce)).map(Written::new)
+        Executor::new().block_on(self.run_without_relay(url, limit, produce)).map(Written::new)
     }
 }

@@ -77,7 +77,7 @@ fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> i
             harness.advance(Duration::from_millis(time))
         } else if let Some(begins) = line["backlog"].as_bool() {
             is_backlog = begins;
-            if begins { Vec::new() } else { vec![harness.drain(Outcome::Done)] }
+            if begins { Vec::new() } else { vec![harness.block_on(async |harness| harness.drain(Outcome::Done).await)] }
         } else if line["crash"] == true {
             return writeln!(output, "{}", json!({ "kept": harness.exported() }));
         } else {
@@ -88,7 +88,7 @@ fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> i
                     .into_iter()
                     .collect()
             } else {
-                vec![harness.handle(topic, vec![record])]
+                vec![harness.handle_blocking(topic, vec![record])]
             }
         };
         for (topic, record) in std::mem::take(&mut harness.written.records) {

@@ -217,3 +217,44 @@ fn a_selected_partition_depends_on_the_actual_partition_count() {
         assert_eq!(harness.written(&RECEIPTS)[0].partition, expected);
     }
 }
+
+#[tokio::test]
+async fn a_handler_runs_on_the_runtime_of_an_asynchronous_test() {
+    let (requests, mut received) = tokio::sync::mpsc::unbounded_channel::<tokio::sync::oneshot::Sender<()>>();
+    tokio::spawn(async move {
+        while let Some(reply) = received.recv().await {
+            reply.send(()).ok();
+        }
+    });
+    let consumer = Consumer::new(SERVICE, "billing").topic(ORDERS, move |order, _| {
+        let (reply, replied) = tokio::sync::oneshot::channel();
+        let is_sent = order.value > 0 && requests.send(reply).is_ok();
+        async move { if is_sent { Ok(replied.await?) } else { Ok(()) } }
+    });
+    let mut harness = Harness::from(consumer);
+    assert_eq!(harness.send_async(&ORDERS, "o1", &1).await, Outcome::Done);
+    assert_eq!(harness.send(&ORDERS, "o2", &0), Outcome::Done, "a handler that needs no other task may block");
+    assert_eq!(harness.committed(&ORDERS), 2);
+}
+
+#[tokio::test]
+async fn a_producer_in_memory_writes_until_its_shutdown() {
+    let producer = ProducerService::new(SERVICE).topic(ORDERS).topic(RECEIPTS).in_memory();
+    let order = |value| producer.record(&ORDERS, Payload::Lent("o1"), Payload::Given(value));
+    assert!(producer.service().health().is_ready());
+    assert_eq!(order(1).header("source", "web").timestamp(7).await.map(|delivery| delivery.offset), Ok(0));
+    assert_eq!(producer.send(&RECEIPTS, "o1", "paid").await.map(|delivery| delivery.offset), Ok(1));
+    assert_eq!(order(2).queue().await, Ok(()));
+    drop(order(3));
+    let orders = producer.written(&ORDERS);
+    assert_eq!(orders.iter().map(|order| order.value).collect::<Vec<_>>(), [1, 2]);
+    assert_eq!((orders[0].headers.get_str("source"), orders[0].timestamp), (Some("web"), Some(7)));
+    assert_eq!((producer.written(&ORDERS).len(), producer.written(&RECEIPTS).len()), (0, 1));
+
+    assert_eq!(producer.service().shutdown().await, Ok(()));
+    assert_eq!(order(4).await, Err(crate::SendError::Closed { topic: "orders".to_owned() }));
+    let written = ProducerService::new(SERVICE)
+        .topic(ORDERS)
+        .run_in_memory(Duration::ZERO, async |producer, _| Ok(producer.send(&ORDERS, "o2", &5).await.map(drop)?));
+    assert_eq!(written.expect("it also runs in an asynchronous test").take(&ORDERS).len(), 1);
+}

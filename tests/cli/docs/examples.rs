@@ -28,6 +28,8 @@ struct Example<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Toolchain {
     Rust,
+    /// Rust in a workspace of its own, which compiles all its dependencies.
+    Axum,
     Python,
     NodeAndGo,
 }
@@ -51,6 +53,11 @@ fn typescript_and_go_examples_print_what_their_pages_show() {
 fn rust_examples_print_what_their_pages_show() {
     // Within the repository, its toolchain and its cargo configuration apply.
     follow_all(Some(Toolchain::Rust), &binary::repository().join("target/it-tutorial"));
+}
+
+#[test]
+fn axum_examples_print_what_their_pages_show() {
+    follow_all(Some(Toolchain::Axum), &binary::repository().join("target/it-axum"));
 }
 
 fn follow_all(toolchain: Option<Toolchain>, directory: &Path) {
@@ -87,6 +94,7 @@ fn examples(page: &Page) -> Vec<Example<'_>> {
                 ":" | "-->" => {}
                 "cluster" => example.has_cluster = true,
                 "rust" => example.toolchain = Some(Toolchain::Rust),
+                "axum" => example.toolchain = Some(Toolchain::Axum),
                 "python" => example.toolchain = Some(Toolchain::Python),
                 "node-and-go" => example.toolchain = Some(Toolchain::NodeAndGo),
                 _ => panic!("{}:{start}: `{option}` is not `cluster` or a toolchain", page.path),

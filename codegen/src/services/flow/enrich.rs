@@ -48,6 +48,13 @@ impl Flow<'_> {
                 fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#return_type, HandlerError>> + Send;
             }
         });
+        let forwards = Method::all(self.names, self.processor).into_iter().map(|Method { name, key, event, return_type, .. }| {
+            quote! {
+                fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#return_type, HandlerError>> + Send {
+                    H::#name(self, key, event)
+                }
+            }
+        });
         let doc = format!(" The external calls of `{}`, with one method per `enrich` stage.", self.service.name);
         let item = quote! {
             #[doc = #doc]
@@ -55,6 +62,10 @@ impl Flow<'_> {
             #[doc = " Calls run ahead of processing and in any order. After an error or a crash, some are repeated."]
             pub trait #name: Send + Sync + 'static {
                 #(#methods)*
+            }
+
+            impl<H: crate::#name> crate::#name for std::sync::Arc<H> {
+                #(#forwards)*
             }
         };
         Some((name, item))

@@ -8,6 +8,7 @@ use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::message::Message;
+use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, FutureProducer, FutureRecord, Producer};
 use shop_events::Payment;
 use topology_bench::meter::Meter;
@@ -66,7 +67,8 @@ async fn send_and_wait() {
             for order in numbers.map(order) {
                 buffer.truncate(ORDER.len());
                 order.encode(&mut buffer);
-                let record = FutureRecord::to("orders").key(&order.id).payload(&buffer);
+                let headers = OwnedHeaders::new().insert(Header { key: "source", value: Some("web") });
+                let record = FutureRecord::to("orders").key(&order.id).payload(&buffer).headers(headers);
                 producer.send(record, TIMEOUT).await.expect("the brokers accept every record");
             }
         }

@@ -30,7 +30,7 @@ async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerErro
     let mut meter = Meter::begin(std::process::id());
     for number in 0..*COUNT {
         let order = order(number);
-        checkout.queue_orders(&order.id, &order).await?;
+        checkout.send_orders(&order.id, &order).queue().await?;
         if number == 0 {
             checkout.flush().await?;
             meter = Meter::begin(std::process::id());
@@ -43,12 +43,13 @@ async fn produce(checkout: Checkout, context: Context) -> Result<(), HandlerErro
 }
 
 async fn send() -> ExitCode {
-    let checkout = Checkout::connect(Config::from_env()).await.expect("the cluster responds");
+    let checkout = Checkout::connect_now(Config::from_env()).await.expect("the cluster responds");
     let sender = |numbers: std::ops::Range<u32>| {
         let checkout = checkout.clone();
         async move {
             for order in numbers.map(order) {
-                checkout.send_orders(&order.id, &order).await.expect("the brokers accept every record");
+                let record = checkout.send_orders(&order.id, &order).header("source", "web");
+                record.await.expect("the brokers accept every record");
             }
         }
     };

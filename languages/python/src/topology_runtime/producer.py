@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from typing import Any, NoReturn, Self, TypeVar
+from typing import Any, NoReturn, Protocol, Self, TypeVar
 
 from . import lifetime
 from . import process as processes
@@ -15,7 +15,7 @@ from .channel import CONNECT_TIMEOUT, PIPELINED, SEQUENTIAL, Channel
 from .config import Config
 from .delivery import Delivery
 from .errors import ServiceError, describe
-from .message import Context, Headers
+from .message import Context, Headers, Message
 from .process import Process
 from .running import RunningService
 from .sender import Client
@@ -23,7 +23,15 @@ from .service import Service
 from .session import POLL_INTERVAL, Session
 from .topic import Topic
 
+K = TypeVar("K")
+V = TypeVar("V")
 P = TypeVar("P", bound="BaseProducer")
+
+
+class Memory(Protocol):
+    """Keeps the records of a producer in a test."""
+
+    def written(self, topic: Topic[K, V]) -> list[Message[K, V]]: ...
 
 
 class BaseProducer:
@@ -32,6 +40,7 @@ class BaseProducer:
     def __init__(self, channel: Channel) -> None:
         self._channel = channel
         self._targets = channel.targets
+        self._memory: Memory | None = None
 
     @property
     def service(self) -> RunningService:
@@ -43,6 +52,12 @@ class BaseProducer:
         if (local := self._channel.own()) is not None:
             with local.session.losses.flush():
                 local.session.flush().wait()
+
+    def written(self, topic: Topic[K, V]) -> list[Message[K, V]]:
+        """Decodes the records that a producer from `in_memory` has written to a topic since the last call."""
+        if self._memory is None:
+            raise RuntimeError("this producer writes to a cluster, and keeps no records; create it with `in_memory`")
+        return self._memory.written(topic)
 
     def close(self) -> None:
         """Flushes for up to 17 seconds, and disconnects. Raises `ServiceError` if a record may be lost."""
@@ -176,12 +191,14 @@ def run(service: Service, cls: type[P], produce: Callable[[P, Context], object])
     processes.run(service, connect)
 
 
-def in_memory(process: Process, cls: type[P], client: Client) -> P:
+def in_memory(process: Process, cls: type[P], client: Client, memory: Memory) -> P:
     """A producer whose client reports each record at once."""
     process.mode = "memory"
     channel = _channel_of(process)
     channel.local().session.attach(client)
-    return cls(channel)
+    producer = cls(channel)
+    producer._memory = memory
+    return producer
 
 
 def call(produce: Callable[[P, Context], object], producer: P, context: Context) -> None:

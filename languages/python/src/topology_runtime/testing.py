@@ -124,6 +124,12 @@ class Written:
         return topic.bind(self._process.config)
 
 
+def producer_in_memory(service: Service, cls: type[P]) -> P:
+    """A producer that keeps its records for `written`."""
+    written = Written(service)
+    return in_memory(written._process, cls, written._cluster, written)
+
+
 def run_in_memory(service: Service, cls: type[P], produce: Callable[[P, Context], object], seconds: float) -> Written:
     """Runs the function of a producer, and asks it to stop after a time."""
     written = Written(service)
@@ -131,7 +137,7 @@ def run_in_memory(service: Service, cls: type[P], produce: Callable[[P, Context]
     timer = threading.Timer(seconds, process.stop)
     timer.start()
     try:
-        call(produce, in_memory(process, cls, written._cluster), process.context)
+        call(produce, in_memory(process, cls, written._cluster, written), process.context)
     finally:
         timer.cancel()
     return written

@@ -407,7 +407,11 @@ impl ClientState {
             }
             Receipt::Queued(number) => self.queued.fail(number, error),
             Receipt::Number(number) => ack_batch.settle(number, Err(error)),
-            Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
+            Receipt::Ticket(ticket) => {
+                if let Err(Err(error)) = ticket.send(Err(error)) {
+                    tracing::warn!("a record has failed after its caller had stopped waiting: {error}");
+                }
+            }
         }
     }
 }

@@ -7,7 +7,10 @@ use std::future::Future;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use tokio::sync::oneshot;
+
 use super::Producer;
+use super::delivery::{Delivery, Ticket};
 use crate::librdkafka::{Compaction, Outgoing, Receipt};
 use crate::record::error::SendError;
 use crate::schema::format::Format;
@@ -20,6 +23,9 @@ thread_local! {
     /// The encoding buffer. The client copies each record from it.
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
+
+/// A wait for the producer's startup, or for space in the client's queue.
+type Wait<'a> = Pin<Box<dyn Future<Output = Result<(), SendError>> + Send + 'a>>;
 
 /// The key or the value of a record to queue, either borrowed or owned.
 pub enum Payload<'a, F: Format> {
@@ -60,17 +66,16 @@ impl<F: Format> fmt::Debug for Payload<'_, F> {
 #[must_use = "the record is queued by `.await`"]
 pub struct Queueing<'a, K: Format, V: Format> {
     producer: &'a Producer,
-    topic: Topic<K, V>,
+    pub(super) topic: Topic<K, V>,
     key: Payload<'a, K>,
     value: Payload<'a, V>,
-    partition: Option<i32>,
-    timestamp: Option<i64>,
-    headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
-    /// The pending wait for space in the client's queue.
-    queue_space: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
+    pub(super) partition: Option<i32>,
+    pub(super) timestamp: Option<i64>,
+    pub(super) headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
+    wait: Option<Wait<'a>>,
     /// Started by the first attempt, so that it includes the wait for space.
     #[cfg(feature = "opentelemetry")]
-    span: Option<super::spans::RecordSpan>,
+    pub(super) span: Option<super::spans::RecordSpan>,
 }
 
 impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
@@ -83,7 +88,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
             partition: None,
             timestamp: None,
             headers: Vec::new(),
-            queue_space: None,
+            wait: None,
             #[cfg(feature = "opentelemetry")]
             span: None,
         }
@@ -107,9 +112,46 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
         self
     }
 
-    /// Enqueues the record. Returns `false` if the queue is full.
-    fn try_queue(&mut self) -> Result<bool, SendError> {
+    /// Repeats `attempt` until the client has accepted the record.
+    #[inline]
+    pub(super) fn poll_write<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        attempt: impl Fn(&mut Self) -> Result<Option<T>, SendError>,
+    ) -> Poll<Result<T, SendError>> {
+        let producer = self.producer;
+        loop {
+            if let Some(wait) = &mut self.wait {
+                let outcome = ready!(wait.as_mut().poll(context));
+                self.wait = None;
+                outcome?;
+            }
+            if producer.is_starting() {
+                self.wait = Some(Box::pin(producer.await_startup(self.topic.cluster_name())));
+            } else if let Some(accepted) = attempt(self)? {
+                return Poll::Ready(Ok(accepted));
+            } else {
+                self.wait = Some(Box::pin(async move {
+                    producer.shared.client.queue_space().await;
+                    Ok(())
+                }));
+            }
+        }
+    }
+
+    /// Enqueues the record with a channel for its result. Returns `None` if the queue is full.
+    pub(super) fn try_send(&mut self) -> Result<Option<oneshot::Receiver<Result<Delivery, SendError>>>, SendError> {
+        let (ticket, delivery) = oneshot::channel();
+        Ok(self.try_write(Some(ticket))?.then_some(delivery))
+    }
+
+    fn try_queue(&mut self) -> Result<Option<()>, SendError> {
         self.producer.report_lost()?;
+        Ok(self.try_write(None)?.then_some(()))
+    }
+
+    /// Returns `false` if the queue is full. A record without a ticket is one that flushes wait for.
+    fn try_write(&mut self, ticket: Option<Ticket>) -> Result<bool, SendError> {
         BUFFER.with_borrow_mut(|buffer| {
             buffer.clear();
             let (number, key, value) = self.producer.encode(&self.topic, self.key.get(), self.value.get(), buffer)?;
@@ -125,10 +167,16 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
                 earlier: Compaction::Keep,
             };
             #[cfg(feature = "opentelemetry")]
-            let (span, mut headers) = (self.span.get_or_insert_with(|| self.producer.create_span(&record)), Vec::new());
+            let start = if ticket.is_some() { Producer::send_span } else { Producer::create_span };
+            #[cfg(feature = "opentelemetry")]
+            let (span, mut headers) = (self.span.get_or_insert_with(|| start(self.producer, &record)), Vec::new());
             #[cfg(feature = "opentelemetry")]
             let record = span.inject(&record, &mut headers);
-            let written = self.producer.try_write(&record, Receipt::Queued(self.producer.shared.client.queued().add()));
+            let receipt = match ticket {
+                Some(ticket) => Receipt::Ticket(Box::new(ticket)),
+                None => Receipt::Queued(self.producer.shared.client.queued().add()),
+            };
+            let written = self.producer.try_write(&record, receipt);
             #[cfg(feature = "opentelemetry")]
             span.record(&written);
             let queued = written?.is_ok();
@@ -147,17 +195,7 @@ impl<K: Format, V: Format> Future for Queueing<'_, K, V> {
     type Output = Result<(), SendError>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        loop {
-            if let Some(queue_space) = &mut self.queue_space {
-                ready!(queue_space.as_mut().poll(context));
-                self.queue_space = None;
-            }
-            if self.try_queue()? {
-                return Poll::Ready(Ok(()));
-            }
-            let producer = self.producer;
-            self.queue_space = Some(Box::pin(producer.shared.client.queue_space()));
-        }
+        self.poll_write(context, Self::try_queue)
     }
 }
 

@@ -196,6 +196,12 @@ impl MemorySink {
         }
     }
 
+    /// Takes only the records of one topic.
+    pub(crate) fn take_of(&self, topic: &str) -> Vec<OwnedRecord> {
+        let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
+        written.extract_if(.., |(number, _)| self.topics[*number] == topic).map(|(_, record)| record).collect()
+    }
+
     pub(crate) fn take(&self) -> Vec<(usize, OwnedRecord)> {
         std::mem::take(&mut *self.written.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -26,7 +26,7 @@ pub struct Config {
     /// The names that were set in code.
     explicit: Vec<String>,
     served_at: Option<SocketAddr>,
-    pub(super) connect_timeout: Duration,
+    pub(crate) connect_timeout: Duration,
 }
 
 impl Config {
@@ -61,7 +61,8 @@ impl Config {
         self.set(&format!("TOPOLOGY_KAFKA_{}", property.to_ascii_uppercase().replace('.', "_")), value)
     }
 
-    /// Sets how long `connect` waits for brokers, topics and schemas, or for an outbox's database. Default: 30 s.
+    /// Sets how long `connect_now` waits for brokers, topics and schemas, or for an outbox's database. After
+    /// `connect_lazy`, each record waits that long. Default: 30 s.
     pub fn connect_timeout(self, connect_timeout: Duration) -> Self {
         Self { connect_timeout, ..self }
     }

@@ -9,10 +9,11 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::probes::Probed;
-use super::{Error, Outcome};
+use super::{Config, Error, ErrorKind, Outcome};
+use crate::service::context::ServiceInfo;
 use crate::service::metrics::Metrics;
-use crate::service::readiness::{Readiness, Report};
-use crate::service::{Routes, Service, Shutdown, http};
+use crate::service::readiness::{Need, Readiness, Report};
+use crate::service::{Routes, Service, Shutdown, http, no_routes};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -23,7 +24,9 @@ pub struct ServiceHandle(Arc<RunningService>);
 
 struct RunningService {
     name: &'static str,
-    stop: StopOnDrop,
+    shutdown: Shutdown,
+    /// `None` if the service owns the process.
+    _stop: Option<StopOnDrop>,
     outcome: watch::Receiver<Outcome>,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
@@ -51,9 +54,32 @@ impl Health {
 
 impl ServiceHandle {
     pub(super) fn new(service: &Service, routes: Routes, outcome: watch::Receiver<Outcome>) -> Self {
+        Self::with_guard(service, routes, outcome, Some(StopOnDrop(service.shutdown.clone())))
+    }
+
+    /// The handle of a service that owns the process. Its own function may wait for it, so it counts as stopped when the
+    /// shutdown begins, and the exit code reports the rest.
+    pub(crate) fn of_process(service: &Service) -> Self {
+        Self::with_guard(service, no_routes(), outcome_at_shutdown(service, || {}), None)
+    }
+
+    /// A service without a cluster, which is ready until its shutdown. That calls `close`.
+    pub(crate) fn in_memory(info: ServiceInfo, close: impl FnOnce() + Send + 'static) -> Self {
+        let service = Config::new("unused:9092").into_service(info).expect("the test can start a thread");
+        service.readiness.started();
+        Self::new(&service, no_routes(), outcome_at_shutdown(&service, close))
+    }
+
+    fn with_guard(
+        service: &Service,
+        routes: Routes,
+        outcome: watch::Receiver<Outcome>,
+        stop: Option<StopOnDrop>,
+    ) -> Self {
         Self(Arc::new(RunningService {
             name: service.context.service().name,
-            stop: StopOnDrop(service.shutdown.clone()),
+            shutdown: service.shutdown.clone(),
+            _stop: stop,
             outcome,
             readiness: Arc::clone(&service.readiness),
             metrics: Arc::clone(&service.metrics),
@@ -102,7 +128,7 @@ impl ServiceHandle {
     ///
     /// Fails if the service had failed, or if queued records could not be delivered.
     pub async fn shutdown(&self) -> Result<(), Error> {
-        self.0.stop.0.stop();
+        self.0.shutdown.stop();
         self.stopped().await
     }
 
@@ -118,9 +144,30 @@ impl ServiceHandle {
     }
 
     /// Waits until a service that was expected to become ready has stopped, and returns the reason.
-    pub(super) async fn early_stop(&self) -> Error {
-        self.stopped().await.err().unwrap_or_else(|| Error(format!("`{}` has been shut down", self.0.name)))
+    pub(crate) async fn early_stop(&self) -> Error {
+        let shut_down = || Error::new(ErrorKind::ShutDown, format!("`{}` has been shut down", self.0.name));
+        self.stopped().await.err().unwrap_or_else(shut_down)
     }
+
+    /// The error for a connection that has taken longer than `limit`, with what it is waiting for.
+    pub(crate) fn timed_out(&self, limit: Duration) -> Error {
+        let Health { reasons, last_error, .. } = self.health();
+        let reasons: Vec<String> = reasons.into_iter().chain(last_error).collect();
+        let message = format!("`{}` did not connect within {limit:?}: {}", self.0.name, reasons.join("; "));
+        Error::new(ErrorKind::Timeout, message)
+    }
+}
+
+fn outcome_at_shutdown(service: &Service, close: impl FnOnce() + Send + 'static) -> watch::Receiver<Outcome> {
+    let (publish, outcome) = watch::channel(None);
+    let (shutdown, readiness) = (service.shutdown.clone(), Arc::clone(&service.readiness));
+    service.watch.spawn(async move {
+        shutdown.wait().await;
+        readiness.set_waiting(Need::Stop, "stopping");
+        close();
+        publish.send_replace(Some(shutdown.error().map(Error::of).map_or(Ok(()), Err)));
+    });
+    outcome
 }
 
 impl fmt::Debug for ServiceHandle {

@@ -5,6 +5,15 @@
 //! Validates account commands and emits events.
 //!
 //! Its logic is your implementation of [`Aggregate`]. Call [`run`] to start it.
+//!
+//! ```no_run
+//! use bank_account::embed::Config;
+//!
+//! async fn serve() -> Result<(), bank_account::embed::Error> {
+//!     let service = bank_account::processor().spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -21,6 +30,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use bank_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 pub use aggregate::{Account, Aggregate, AccountEvent};
 pub use topology_runtime::stream::Rejection;

@@ -4,7 +4,28 @@
 //!
 //! Shows balances.
 //!
-//! Implement [`Board`] and pass it to [`run`].
+//! Implement [`Board`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use bank_board::{Context, HandlerError, Message, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl bank_board::Board for Handlers {
+//!     async fn balances(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), bank_board::embed::Error> {
+//!     let service = bank_board::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +39,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use bank_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

@@ -19,6 +19,16 @@ for BalancesRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.balances(message, context)
+        H::balances(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Board> crate::Board for Arc<H> {
+    fn balances(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::balances(self, message, context)
     }
 }

@@ -5,6 +5,15 @@
 //! Computes the balance of each account.
 //!
 //! Its logic is the flow in the manifest. Call [`run`] to start it.
+//!
+//! ```no_run
+//! use bank_ledger::embed::Config;
+//!
+//! async fn serve() -> Result<(), bank_ledger::embed::Error> {
+//!     let service = bank_ledger::processor().spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -21,6 +30,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use bank_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.

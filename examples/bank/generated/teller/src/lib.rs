@@ -4,7 +4,20 @@
 //!
 //! Simulates customers at a counter.
 //!
-//! Pass an async function to [`run`]; it receives a [`Teller`], whose methods send records.
+//! A [`Teller`] sends records. Connect one inside an application, or receive one from [`run`].
+//!
+//! ```no_run
+//! use bank_teller::{events, embed::Config};
+//!
+//! async fn publish(
+//!     key: &str,
+//!     value: impl Into<events::AccountCommands>,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = bank_teller::Teller::connect_now(Config::from_env()).await?;
+//!     client.send_account_commands(key, value).header("source", "web").await?;
+//!     Ok(client.service().shutdown().await?)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -15,6 +28,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use bank_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 pub use topology_runtime::{CommandError, CommandRequest};
 #[doc(hidden)]
@@ -33,67 +47,56 @@ pub struct Teller {
 }
 
 impl Teller {
-    /// Connects from an application that has its own `main` and Tokio runtime.
+    /// Connects inside an application, and waits until the topics exist and their schemas are registered.
     ///
     /// # Errors
     ///
     /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
-    pub async fn connect(
-        config: embed::Config,
-    ) -> Result<embed::Connected<Self>, embed::Error> {
-        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_now(config).await?,
+        })
     }
 
-    /// Queues a record for `account-commands`. `.await` resolves once it is queued.
+    /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime.
+    pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_lazy(config)?,
+        })
+    }
+
+    /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+    pub fn in_memory() -> Self {
+        Self {
+            producer: producer().in_memory(),
+        }
+    }
+
+    /// Sends a record to `account-commands`.
     ///
     /// Commands, keyed by account.
     ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
-    pub fn queue_account_commands<'a>(
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_account_commands<'a>(
         &'a self,
         key: &'a str,
         value: impl Into<events::AccountCommands>,
-    ) -> topology_runtime::Queueing<
+    ) -> topology_runtime::Sending<
         'a,
         format::Utf8,
         format::OneOf<events::AccountCommands>,
     > {
         self.producer
-            .queue(
+            .record(
                 &topics::ACCOUNT_COMMANDS,
                 topology_runtime::producer::Payload::Lent(key),
                 topology_runtime::producer::Payload::Given(value.into()),
             )
-    }
-
-    /// Queues every key-value pair of an iterator for `account-commands`.
-    pub async fn queue_all_account_commands(
-        &self,
-        records: impl IntoIterator<Item = (String, events::AccountCommands)>,
-    ) -> Result<(), SendError> {
-        self.producer.queue_all(&topics::ACCOUNT_COMMANDS, records).await
-    }
-
-    /// Queues every key-value pair of a stream for `account-commands` as it arrives.
-    pub async fn queue_stream_account_commands(
-        &self,
-        records: impl topology_runtime::Stream<Item = (String, events::AccountCommands)>,
-    ) -> Result<(), SendError> {
-        self.producer.queue_stream(&topics::ACCOUNT_COMMANDS, records).await
-    }
-
-    /// Sends a record to `account-commands`. Resolves when the brokers acknowledge it.
-    ///
-    /// Commands, keyed by account.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_account_commands(
-        &self,
-        key: &str,
-        value: impl Into<events::AccountCommands>,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::ACCOUNT_COMMANDS, key, &value.into()).await
     }
 
     /// Sends a command to an aggregate of `account`. `.await` returns the aggregate's version once
@@ -114,6 +117,24 @@ impl Teller {
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
+
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &embed::ServiceHandle {
+        self.producer.service()
+    }
+
+    /// Takes the records that a client [in memory](Self::in_memory) has written to a topic since the last call.
+    ///
+    /// # Panics
+    ///
+    /// If the client writes to a cluster.
+    #[track_caller]
+    pub fn written<K: runtime::Format, V: runtime::Format>(
+        &self,
+        topic: &runtime::Topic<K, V>,
+    ) -> Vec<runtime::Message<K::Value, V::Value>> {
+        self.producer.written(topic)
+    }
 }
 
 /// Runs `teller` until `service` returns or the process receives a shutdown signal.
@@ -128,13 +149,54 @@ where
     producer().run(|producer, context| service(Teller { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and returns the records that it produced.
-///
-/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
-///
-/// # Errors
-///
-/// Returns the error of `service`.
+fn producer() -> ProducerService {
+    ProducerService::new(SERVICE)
+        .topic(topics::ACCOUNT_COMMANDS)
+        .asks(topics::ACCOUNT_COMMANDS, "bank-account")
+}
+
+/// The forms of earlier releases.
+#[doc(hidden)]
+impl Teller {
+    pub async fn connect(
+        config: embed::Config,
+    ) -> Result<embed::Connected<Self>, embed::Error> {
+        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    }
+
+    pub fn queue_account_commands<'a>(
+        &'a self,
+        key: &'a str,
+        value: impl Into<events::AccountCommands>,
+    ) -> topology_runtime::Queueing<
+        'a,
+        format::Utf8,
+        format::OneOf<events::AccountCommands>,
+    > {
+        self.producer
+            .queue(
+                &topics::ACCOUNT_COMMANDS,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Given(value.into()),
+            )
+    }
+
+    pub async fn queue_all_account_commands(
+        &self,
+        records: impl IntoIterator<Item = (String, events::AccountCommands)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_all(&topics::ACCOUNT_COMMANDS, records).await
+    }
+
+    pub async fn queue_stream_account_commands(
+        &self,
+        records: impl topology_runtime::Stream<Item = (String, events::AccountCommands)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_stream(&topics::ACCOUNT_COMMANDS, records).await
+    }
+}
+
+#[doc(hidden)]
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,
@@ -145,10 +207,4 @@ where
 {
     producer()
         .run_in_memory(limit, |producer, context| service(Teller { producer }, context))
-}
-
-fn producer() -> ProducerService {
-    ProducerService::new(SERVICE)
-        .topic(topics::ACCOUNT_COMMANDS)
-        .asks(topics::ACCOUNT_COMMANDS, "bank-account")
 }

@@ -4,7 +4,23 @@
 //!
 //! Pays wages to the staff in its database.
 //!
-//! Pass an async function to [`run`]; it receives a [`Wages`], whose methods insert records into the outbox.
+//! A [`Wages`] inserts records into the outbox. Connect one inside an application, or receive one from [`run`].
+//!
+//! ```no_run
+//! use bank_wages::{events, embed::Config};
+//!
+//! async fn publish(
+//!     database: &str,
+//!     key: &str,
+//!     value: impl Into<events::AccountCommands>,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = bank_wages::Wages::connect_now(database, Config::from_env()).await?;
+//!     let mut transaction = client.database().begin().await?;
+//!     client.insert_account_commands(&mut transaction, key, value).await?;
+//!     transaction.commit().await?;
+//!     Ok(client.service().shutdown().await?)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -16,6 +32,7 @@ use topology_runtime::producer::outbox::{self, Storage as _};
 use topology_runtime::ServiceInfo;
 
 pub use bank_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, SendError, embed, sqlx, testing};
 
 /// The names of this service and its topology.
@@ -69,6 +86,16 @@ impl Wages {
     /// # Errors
     ///
     /// Fails if the configuration is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+    pub async fn connect_now(
+        database: &str,
+        config: embed::Config,
+    ) -> Result<Self, embed::Error> {
+        Ok(Self {
+            outbox: producer().connect_now(database, config).await?,
+        })
+    }
+
+    #[doc(hidden)]
     pub async fn connect(
         database: &str,
         config: embed::Config,
@@ -86,6 +113,11 @@ impl Wages {
         value: impl Into<events::AccountCommands>,
     ) -> outbox::Inserting<'a, sqlx::Sqlite> {
         self.outbox.insert(transaction, &topics::ACCOUNT_COMMANDS, key, &value.into())
+    }
+
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &embed::ServiceHandle {
+        self.outbox.service()
     }
 
     /// The connection pool. Transactions from any other pool for the same database also work.

@@ -4,7 +4,20 @@
 //!
 //! Takes parcels and complaints.
 //!
-//! Pass an async function to [`run`]; it receives a [`Counter`], whose methods send records.
+//! A [`Counter`] sends records. Connect one inside an application, or receive one from [`run`].
+//!
+//! ```no_run
+//! use parcels_counter::{events, embed::Config};
+//!
+//! async fn publish(
+//!     key: &events::Parcel,
+//!     value: &events::Dispatch,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = parcels_counter::Counter::connect_now(Config::from_env()).await?;
+//!     client.send_dispatches(key, value).header("source", "web").await?;
+//!     Ok(client.service().shutdown().await?)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -15,6 +28,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use parcels_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 
 /// The names of this service and its topology.
@@ -30,23 +44,134 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// Connects from an application that has its own `main` and Tokio runtime.
+    /// Connects inside an application, and waits until the topics exist and their schemas are registered.
     ///
     /// # Errors
     ///
     /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+    pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_now(config).await?,
+        })
+    }
+
+    /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime.
+    pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_lazy(config)?,
+        })
+    }
+
+    /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+    pub fn in_memory() -> Self {
+        Self {
+            producer: producer().in_memory(),
+        }
+    }
+
+    /// Sends a record to `dispatches`.
+    ///
+    /// Parcels that customers hand in.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_dispatches<'a>(
+        &'a self,
+        key: &'a events::Parcel,
+        value: &'a events::Dispatch,
+    ) -> topology_runtime::Sending<
+        'a,
+        format::Protobuf<events::Parcel>,
+        format::Protobuf<events::Dispatch>,
+    > {
+        self.producer
+            .record(
+                &topics::DISPATCHES,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Sends a record to `complaints`.
+    ///
+    /// Customer complaints.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_complaints<'a>(
+        &'a self,
+        key: &'a events::Parcel,
+        value: &'a events::Complaint,
+    ) -> topology_runtime::Sending<
+        'a,
+        format::Protobuf<events::Parcel>,
+        format::Json<events::Complaint>,
+    > {
+        self.producer
+            .record(
+                &topics::COMPLAINTS,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Waits until the brokers have acknowledged the records that were queued before the call.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a record that this task has queued was not written, or another that no flush has reported.
+    pub async fn flush(&self) -> Result<(), SendError> {
+        self.producer.flush().await
+    }
+
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &embed::ServiceHandle {
+        self.producer.service()
+    }
+
+    /// Takes the records that a client [in memory](Self::in_memory) has written to a topic since the last call.
+    ///
+    /// # Panics
+    ///
+    /// If the client writes to a cluster.
+    #[track_caller]
+    pub fn written<K: runtime::Format, V: runtime::Format>(
+        &self,
+        topic: &runtime::Topic<K, V>,
+    ) -> Vec<runtime::Message<K::Value, V::Value>> {
+        self.producer.written(topic)
+    }
+}
+
+/// Runs `counter` until `service` returns or the process receives a shutdown signal.
+///
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
+pub fn run<F, Fut>(service: F) -> ExitCode
+where
+    F: FnOnce(Counter, Context) -> Fut + Send,
+    Fut: Future<Output = Result<(), HandlerError>> + Send,
+{
+    producer().run(|producer, context| service(Counter { producer }, context))
+}
+
+fn producer() -> ProducerService {
+    ProducerService::new(SERVICE).topic(topics::DISPATCHES).topic(topics::COMPLAINTS)
+}
+
+/// The forms of earlier releases.
+#[doc(hidden)]
+impl Counter {
     pub async fn connect(
         config: embed::Config,
     ) -> Result<embed::Connected<Self>, embed::Error> {
         Ok(producer().connect(config).await?.map(|producer| Self { producer }))
     }
 
-    /// Queues a record for `dispatches`. `.await` resolves once it is queued.
-    ///
-    /// Parcels that customers hand in.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_dispatches<'a>(
         &'a self,
         key: &'a events::Parcel,
@@ -64,7 +189,6 @@ impl Counter {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `dispatches`.
     pub async fn queue_all_dispatches(
         &self,
         records: impl IntoIterator<Item = (events::Parcel, events::Dispatch)>,
@@ -72,7 +196,6 @@ impl Counter {
         self.producer.queue_all(&topics::DISPATCHES, records).await
     }
 
-    /// Queues every key-value pair of a stream for `dispatches` as it arrives.
     pub async fn queue_stream_dispatches(
         &self,
         records: impl topology_runtime::Stream<Item = (events::Parcel, events::Dispatch)>,
@@ -80,25 +203,6 @@ impl Counter {
         self.producer.queue_stream(&topics::DISPATCHES, records).await
     }
 
-    /// Sends a record to `dispatches`. Resolves when the brokers acknowledge it.
-    ///
-    /// Parcels that customers hand in.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_dispatches(
-        &self,
-        key: &events::Parcel,
-        value: &events::Dispatch,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::DISPATCHES, key, value).await
-    }
-
-    /// Queues a record for `complaints`. `.await` resolves once it is queued.
-    ///
-    /// Customer complaints.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_complaints<'a>(
         &'a self,
         key: &'a events::Parcel,
@@ -116,7 +220,6 @@ impl Counter {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `complaints`.
     pub async fn queue_all_complaints(
         &self,
         records: impl IntoIterator<Item = (events::Parcel, events::Complaint)>,
@@ -124,7 +227,6 @@ impl Counter {
         self.producer.queue_all(&topics::COMPLAINTS, records).await
     }
 
-    /// Queues every key-value pair of a stream for `complaints` as it arrives.
     pub async fn queue_stream_complaints(
         &self,
         records: impl topology_runtime::Stream<
@@ -133,49 +235,9 @@ impl Counter {
     ) -> Result<(), SendError> {
         self.producer.queue_stream(&topics::COMPLAINTS, records).await
     }
-
-    /// Sends a record to `complaints`. Resolves when the brokers acknowledge it.
-    ///
-    /// Customer complaints.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_complaints(
-        &self,
-        key: &events::Parcel,
-        value: &events::Complaint,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::COMPLAINTS, key, value).await
-    }
-
-    /// Waits until the brokers have acknowledged the records that were queued before the call.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a record that this task has queued was not written, or another that no flush has reported.
-    pub async fn flush(&self) -> Result<(), SendError> {
-        self.producer.flush().await
-    }
 }
 
-/// Runs `counter` until `service` returns or the process receives a shutdown signal.
-///
-/// `service` is called once the topics exist and their schemas are registered. It should return soon after
-/// its context signals shutdown. Queued records are flushed before the process exits.
-pub fn run<F, Fut>(service: F) -> ExitCode
-where
-    F: FnOnce(Counter, Context) -> Fut + Send,
-    Fut: Future<Output = Result<(), HandlerError>> + Send,
-{
-    producer().run(|producer, context| service(Counter { producer }, context))
-}
-
-/// Runs `service` in a test, without a cluster, and returns the records that it produced.
-///
-/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
-///
-/// # Errors
-///
-/// Returns the error of `service`.
+#[doc(hidden)]
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,
@@ -186,8 +248,4 @@ where
 {
     producer()
         .run_in_memory(limit, |producer, context| service(Counter { producer }, context))
-}
-
-fn producer() -> ProducerService {
-    ProducerService::new(SERVICE).topic(topics::DISPATCHES).topic(topics::COMPLAINTS)
 }

@@ -5,6 +5,15 @@
 //! Converts dispatches and complaints into tracking events, notifications and claims.
 //!
 //! Its logic is the flow in the manifest. Call [`run`] to start it.
+//!
+//! ```no_run
+//! use parcels_desk::embed::Config;
+//!
+//! async fn serve() -> Result<(), parcels_desk::embed::Error> {
+//!     let service = parcels_desk::processor().spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +27,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use parcels_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.

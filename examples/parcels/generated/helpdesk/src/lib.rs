@@ -4,7 +4,44 @@
 //!
 //! Logs parcel activity for customer support.
 //!
-//! Implement [`Helpdesk`] and pass it to [`run`].
+//! Implement [`Helpdesk`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use parcels_helpdesk::{Context, HandlerError, Message, events, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl parcels_helpdesk::Helpdesk for Handlers {
+//!     async fn tracking(
+//!         &self,
+//!         message: Message<events::Parcel, events::Tracking>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn notifications(
+//!         &self,
+//!         message: Message<events::Parcel, events::Notification>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn claims(
+//!         &self,
+//!         message: Message<events::Parcel, events::Claim>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), parcels_helpdesk::embed::Error> {
+//!     let service = parcels_helpdesk::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +55,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use parcels_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

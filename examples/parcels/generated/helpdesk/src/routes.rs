@@ -22,7 +22,7 @@ impl<
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.tracking(message, context)
+        H::tracking(&self.0, message, context)
     }
 }
 
@@ -41,7 +41,7 @@ impl<
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.notifications(message, context)
+        H::notifications(&self.0, message, context)
     }
 }
 
@@ -60,6 +60,32 @@ impl<
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.claims(message, context)
+        H::claims(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Helpdesk> crate::Helpdesk for Arc<H> {
+    fn tracking(
+        &self,
+        message: topology_runtime::Message<events::Parcel, events::Tracking>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::tracking(self, message, context)
+    }
+
+    fn notifications(
+        &self,
+        message: topology_runtime::Message<events::Parcel, events::Notification>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::notifications(self, message, context)
+    }
+
+    fn claims(
+        &self,
+        message: topology_runtime::Message<events::Parcel, events::Claim>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::claims(self, message, context)
     }
 }

@@ -5,6 +5,15 @@
 //! Counts and sums the paid orders of each country.
 //!
 //! Its logic is the flow in the manifest. Call [`run`] to start it.
+//!
+//! ```no_run
+//! use revenue_totals::embed::Config;
+//!
+//! async fn serve() -> Result<(), revenue_totals::embed::Error> {
+//!     let service = revenue_totals::processor().spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -19,6 +28,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use revenue_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.

@@ -4,7 +4,28 @@
 //!
 //! Sends an invoice for each payment.
 //!
-//! Implement [`Billing`] and pass it to [`run`].
+//! Implement [`Billing`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use shop_billing::{Context, HandlerError, Message, events, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl shop_billing::Billing for Handlers {
+//!     async fn payments(
+//!         &self,
+//!         message: Message<String, events::Payment>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), shop_billing::embed::Error> {
+//!     let service = shop_billing::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +39,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use shop_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

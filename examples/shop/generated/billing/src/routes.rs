@@ -20,6 +20,16 @@ for PaymentsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.payments(message, context)
+        H::payments(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Billing> crate::Billing for Arc<H> {
+    fn payments(
+        &self,
+        message: topology_runtime::Message<String, events::Payment>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::payments(self, message, context)
     }
 }

@@ -4,7 +4,36 @@
 //!
 //! Shows the results of `report`.
 //!
-//! Implement [`Board`] and pass it to [`run`].
+//! Implement [`Board`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use shop_board::{Context, HandlerError, Message, events, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl shop_board::Board for Handlers {
+//!     async fn revenue_per_minute(
+//!         &self,
+//!         message: Message<String, events::Revenue>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn note_words(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), shop_board::embed::Error> {
+//!     let service = shop_board::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +47,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use shop_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

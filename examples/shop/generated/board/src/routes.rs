@@ -20,7 +20,7 @@ for RevenuePerMinuteRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.revenue_per_minute(message, context)
+        H::revenue_per_minute(&self.0, message, context)
     }
 }
 
@@ -37,6 +37,24 @@ for NoteWordsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.note_words(message, context)
+        H::note_words(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Board> crate::Board for Arc<H> {
+    fn revenue_per_minute(
+        &self,
+        message: topology_runtime::Message<String, events::Revenue>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::revenue_per_minute(self, message, context)
+    }
+
+    fn note_words(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::note_words(self, message, context)
     }
 }

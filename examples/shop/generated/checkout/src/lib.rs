@@ -4,7 +4,20 @@
 //!
 //! Takes orders from customers.
 //!
-//! Pass an async function to [`run`]; it receives a [`Checkout`], whose methods send records.
+//! A [`Checkout`] sends records. Connect one inside an application, or receive one from [`run`].
+//!
+//! ```no_run
+//! use shop_checkout::{events, embed::Config};
+//!
+//! async fn publish(
+//!     key: &str,
+//!     value: &events::Order,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = shop_checkout::Checkout::connect_now(Config::from_env()).await?;
+//!     client.send_orders(key, value).header("source", "web").await?;
+//!     Ok(client.service().shutdown().await?)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -15,6 +28,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use shop_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 
 /// The names of this service and its topology.
@@ -30,63 +44,52 @@ pub struct Checkout {
 }
 
 impl Checkout {
-    /// Connects from an application that has its own `main` and Tokio runtime.
+    /// Connects inside an application, and waits until the topics exist and their schemas are registered.
     ///
     /// # Errors
     ///
     /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
-    pub async fn connect(
-        config: embed::Config,
-    ) -> Result<embed::Connected<Self>, embed::Error> {
-        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_now(config).await?,
+        })
     }
 
-    /// Queues a record for `orders`. `.await` resolves once it is queued.
+    /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime.
+    pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_lazy(config)?,
+        })
+    }
+
+    /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+    pub fn in_memory() -> Self {
+        Self {
+            producer: producer().in_memory(),
+        }
+    }
+
+    /// Sends a record to `orders`.
     ///
     /// Every order, keyed by its id.
     ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
-    pub fn queue_orders<'a>(
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_orders<'a>(
         &'a self,
         key: &'a str,
         value: &'a events::Order,
-    ) -> topology_runtime::Queueing<'a, format::Utf8, format::Avro<events::Order>> {
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Avro<events::Order>> {
         self.producer
-            .queue(
+            .record(
                 &topics::ORDERS,
                 topology_runtime::producer::Payload::Lent(key),
                 topology_runtime::producer::Payload::Lent(value),
             )
-    }
-
-    /// Queues every key-value pair of an iterator for `orders`.
-    pub async fn queue_all_orders(
-        &self,
-        records: impl IntoIterator<Item = (String, events::Order)>,
-    ) -> Result<(), SendError> {
-        self.producer.queue_all(&topics::ORDERS, records).await
-    }
-
-    /// Queues every key-value pair of a stream for `orders` as it arrives.
-    pub async fn queue_stream_orders(
-        &self,
-        records: impl topology_runtime::Stream<Item = (String, events::Order)>,
-    ) -> Result<(), SendError> {
-        self.producer.queue_stream(&topics::ORDERS, records).await
-    }
-
-    /// Sends a record to `orders`. Resolves when the brokers acknowledge it.
-    ///
-    /// Every order, keyed by its id.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_orders(
-        &self,
-        key: &str,
-        value: &events::Order,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::ORDERS, key, value).await
     }
 
     /// Waits until the brokers have acknowledged the records that were queued before the call.
@@ -96,6 +99,24 @@ impl Checkout {
     /// Fails if a record that this task has queued was not written, or another that no flush has reported.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
+    }
+
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &embed::ServiceHandle {
+        self.producer.service()
+    }
+
+    /// Takes the records that a client [in memory](Self::in_memory) has written to a topic since the last call.
+    ///
+    /// # Panics
+    ///
+    /// If the client writes to a cluster.
+    #[track_caller]
+    pub fn written<K: runtime::Format, V: runtime::Format>(
+        &self,
+        topic: &runtime::Topic<K, V>,
+    ) -> Vec<runtime::Message<K::Value, V::Value>> {
+        self.producer.written(topic)
     }
 }
 
@@ -111,13 +132,48 @@ where
     producer().run(|producer, context| service(Checkout { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and returns the records that it produced.
-///
-/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
-///
-/// # Errors
-///
-/// Returns the error of `service`.
+fn producer() -> ProducerService {
+    ProducerService::new(SERVICE).topic(topics::ORDERS)
+}
+
+/// The forms of earlier releases.
+#[doc(hidden)]
+impl Checkout {
+    pub async fn connect(
+        config: embed::Config,
+    ) -> Result<embed::Connected<Self>, embed::Error> {
+        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    }
+
+    pub fn queue_orders<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a events::Order,
+    ) -> topology_runtime::Queueing<'a, format::Utf8, format::Avro<events::Order>> {
+        self.producer
+            .queue(
+                &topics::ORDERS,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    pub async fn queue_all_orders(
+        &self,
+        records: impl IntoIterator<Item = (String, events::Order)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_all(&topics::ORDERS, records).await
+    }
+
+    pub async fn queue_stream_orders(
+        &self,
+        records: impl topology_runtime::Stream<Item = (String, events::Order)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_stream(&topics::ORDERS, records).await
+    }
+}
+
+#[doc(hidden)]
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,
@@ -131,8 +187,4 @@ where
             limit,
             |producer, context| service(Checkout { producer }, context),
         )
-}
-
-fn producer() -> ProducerService {
-    ProducerService::new(SERVICE).topic(topics::ORDERS)
 }

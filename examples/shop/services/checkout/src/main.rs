@@ -28,7 +28,7 @@ async fn place_orders(checkout: Checkout, context: Context) -> Result<(), Handle
             _ = ticks.tick() => {}
         }
         let order = order(opened, number);
-        checkout.queue_orders(&order.id, &order).await?;
+        checkout.send_orders(&order.id, &order).queue().await?;
     }
     checkout.flush().await?;
     tracing::info!("the shop is closed; every order was delivered");
@@ -90,12 +90,14 @@ fn pick(dice: u64, count: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use shop_checkout::topics;
+    use shop_checkout::{SERVICE, testing, topics};
 
-    #[test]
-    fn every_order_is_sent_under_its_id() {
-        let mut written = shop_checkout::run_in_memory(Duration::from_millis(150), place_orders).expect("it is open");
-        let orders = written.take(&topics::ORDERS);
+    #[tokio::test]
+    async fn every_order_is_sent_under_its_id() {
+        let checkout = Checkout::in_memory();
+        let placing = place_orders(checkout.clone(), testing::context(SERVICE));
+        tokio::time::timeout(Duration::from_millis(150), placing).await.expect_err("the shop stays open");
+        let orders = checkout.written(&topics::ORDERS);
         assert!(!orders.is_empty() && orders.iter().all(|order| order.key == order.value.id), "{orders:?}");
     }
 }

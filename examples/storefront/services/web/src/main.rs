@@ -9,14 +9,14 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::post;
 use storefront_web::Web;
-use storefront_web::embed::{Config, Connected};
+use storefront_web::embed::Config;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_ansi(false).init();
-    let web = Web::connect(Config::from_env()).await?;
+    let web = Web::connect_now(Config::from_env()).await?;
 
     // `up` and the exports expect `/ready`, `/health` and `/metrics` at this address.
     let address = std::env::var("TOPOLOGY_HTTP_LISTEN").unwrap_or_else(|_| "127.0.0.1:8080".to_owned());
@@ -36,7 +36,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Responds once the brokers have acknowledged the review.
-async fn review(State(web): State<Connected<Web>>, Path(product): Path<String>, body: String) -> (StatusCode, String) {
+async fn review(State(web): State<Web>, Path(product): Path<String>, body: String) -> (StatusCode, String) {
     match web.send_reviews(&product, &body).await {
         Ok(delivery) => (StatusCode::CREATED, format!("offset {}\n", delivery.offset)),
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n")),

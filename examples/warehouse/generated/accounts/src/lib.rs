@@ -4,7 +4,84 @@
 //!
 //! Pays the carriers.
 //!
-//! Implement [`Accounts`] and pass it to [`run`].
+//! Implement [`Accounts`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use warehouse_accounts::{Context, HandlerError, Message, events, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl warehouse_accounts::Accounts for Handlers {
+//!     async fn postage(
+//!         &self,
+//!         message: Message<String, i64>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn loads(
+//!         &self,
+//!         message: Message<String, i64>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn days(
+//!         &self,
+//!         message: Message<String, i64>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn moves(
+//!         &self,
+//!         message: Message<String, Option<events::Moves>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn owed(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn repricings(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn vans(
+//!         &self,
+//!         message: Message<String, events::Delivery>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn trucks(
+//!         &self,
+//!         message: Message<String, events::Delivery>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), warehouse_accounts::embed::Error> {
+//!     let service = warehouse_accounts::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +95,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use warehouse_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

@@ -18,7 +18,7 @@ for PostageRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.postage(message, context)
+        H::postage(&self.0, message, context)
     }
 }
 
@@ -33,7 +33,7 @@ for LoadsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.loads(message, context)
+        H::loads(&self.0, message, context)
     }
 }
 
@@ -48,7 +48,7 @@ for DaysRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.days(message, context)
+        H::days(&self.0, message, context)
     }
 }
 
@@ -65,7 +65,7 @@ for MovesRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.moves(message, context)
+        H::moves(&self.0, message, context)
     }
 }
 
@@ -82,7 +82,7 @@ for OwedRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.owed(message, context)
+        H::owed(&self.0, message, context)
     }
 }
 
@@ -99,7 +99,7 @@ for RepricingsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.repricings(message, context)
+        H::repricings(&self.0, message, context)
     }
 }
 
@@ -116,7 +116,7 @@ for VansRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.vans(message, context)
+        H::vans(&self.0, message, context)
     }
 }
 
@@ -133,6 +133,72 @@ for TrucksRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.trucks(message, context)
+        H::trucks(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Accounts> crate::Accounts for Arc<H> {
+    fn postage(
+        &self,
+        message: topology_runtime::Message<String, i64>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::postage(self, message, context)
+    }
+
+    fn loads(
+        &self,
+        message: topology_runtime::Message<String, i64>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::loads(self, message, context)
+    }
+
+    fn days(
+        &self,
+        message: topology_runtime::Message<String, i64>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::days(self, message, context)
+    }
+
+    fn moves(
+        &self,
+        message: topology_runtime::Message<String, Option<events::Moves>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::moves(self, message, context)
+    }
+
+    fn owed(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::owed(self, message, context)
+    }
+
+    fn repricings(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::repricings(self, message, context)
+    }
+
+    fn vans(
+        &self,
+        message: topology_runtime::Message<String, events::Delivery>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::vans(self, message, context)
+    }
+
+    fn trucks(
+        &self,
+        message: topology_runtime::Message<String, events::Delivery>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::trucks(self, message, context)
     }
 }

@@ -5,6 +5,15 @@
 //! Values the unshipped sales and routes each delivery to its ramp.
 //!
 //! Its logic is the flow in the manifest. Call [`run`] to start it.
+//!
+//! ```no_run
+//! use warehouse_dispatch::embed::Config;
+//!
+//! async fn serve() -> Result<(), warehouse_dispatch::embed::Error> {
+//!     let service = warehouse_dispatch::processor().spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -19,6 +28,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use warehouse_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.

@@ -4,7 +4,20 @@
 //!
 //! Produces the master data and the sales.
 //!
-//! Pass an async function to [`run`]; it receives a [`Office`], whose methods send records.
+//! A [`Office`] sends records. Connect one inside an application, or receive one from [`run`].
+//!
+//! ```no_run
+//! use warehouse_office::{events, embed::Config};
+//!
+//! async fn publish(
+//!     key: &str,
+//!     value: &events::Article,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let client = warehouse_office::Office::connect_now(Config::from_env()).await?;
+//!     client.send_articles(key, value).header("source", "web").await?;
+//!     Ok(client.service().shutdown().await?)
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -15,6 +28,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format, Topic};
 
 pub use warehouse_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 
 /// The names of this service and its topology.
@@ -30,21 +44,263 @@ pub struct Office {
 }
 
 impl Office {
-    /// Connects from an application that has its own `main` and Tokio runtime.
+    /// Connects inside an application, and waits until the topics exist and their schemas are registered.
     ///
     /// # Errors
     ///
     /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+    pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_now(config).await?,
+        })
+    }
+
+    /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime.
+    pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+        Ok(Self {
+            producer: producer().connect_lazy(config)?,
+        })
+    }
+
+    /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+    pub fn in_memory() -> Self {
+        Self {
+            producer: producer().in_memory(),
+        }
+    }
+
+    /// Sends a record to `articles`.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_articles<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a events::Article,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Avro<events::Article>> {
+        self.producer
+            .record(
+                &Topic::<
+                    format::Utf8,
+                    format::Avro<events::Article>,
+                >::new(topics::ARTICLES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Sends a tombstone to `articles`, which deletes the key from tables that read the topic.
+    pub fn delete_articles<'a>(
+        &'a self,
+        key: &'a str,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Nothing> {
+        self.producer
+            .record(
+                &Topic::<format::Utf8, format::Nothing>::new(topics::ARTICLES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(&()),
+            )
+    }
+
+    /// Sends a record to `suppliers`.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_suppliers<'a>(
+        &'a self,
+        key: i64,
+        value: &'a events::Supplier,
+    ) -> topology_runtime::Sending<'a, format::Long, format::Avro<events::Supplier>> {
+        self.producer
+            .record(
+                &Topic::<
+                    format::Long,
+                    format::Avro<events::Supplier>,
+                >::new(topics::SUPPLIERS.name()),
+                topology_runtime::producer::Payload::Given(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Sends a tombstone to `suppliers`, which deletes the key from tables that read the topic.
+    pub fn delete_suppliers(
+        &self,
+        key: i64,
+    ) -> topology_runtime::Sending<'_, format::Long, format::Nothing> {
+        self.producer
+            .record(
+                &Topic::<format::Long, format::Nothing>::new(topics::SUPPLIERS.name()),
+                topology_runtime::producer::Payload::Given(key),
+                topology_runtime::producer::Payload::Lent(&()),
+            )
+    }
+
+    /// Sends a record to `shelves`.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_shelves<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a events::Shelf,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Avro<events::Shelf>> {
+        self.producer
+            .record(
+                &Topic::<
+                    format::Utf8,
+                    format::Avro<events::Shelf>,
+                >::new(topics::SHELVES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Sends a tombstone to `shelves`, which deletes the key from tables that read the topic.
+    pub fn delete_shelves<'a>(
+        &'a self,
+        key: &'a str,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Nothing> {
+        self.producer
+            .record(
+                &Topic::<format::Utf8, format::Nothing>::new(topics::SHELVES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(&()),
+            )
+    }
+
+    /// Sends a record to `prices`.
+    ///
+    /// In cents, by article.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_prices<'a>(
+        &'a self,
+        key: &'a str,
+        value: i64,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Long> {
+        self.producer
+            .record(
+                &Topic::<format::Utf8, format::Long>::new(topics::PRICES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Given(value),
+            )
+    }
+
+    /// Sends a tombstone to `prices`, which deletes the key from tables that read the topic.
+    pub fn delete_prices<'a>(
+        &'a self,
+        key: &'a str,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Nothing> {
+        self.producer
+            .record(
+                &Topic::<format::Utf8, format::Nothing>::new(topics::PRICES.name()),
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(&()),
+            )
+    }
+
+    /// Sends a record to `sales`.
+    ///
+    /// Pieces sold, by article.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_sales<'a>(
+        &'a self,
+        key: &'a str,
+        value: i64,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Long> {
+        self.producer
+            .record(
+                &topics::SALES,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Given(value),
+            )
+    }
+
+    /// Sends a record to `deliveries`.
+    ///
+    /// By article.
+    ///
+    /// The result takes headers, a timestamp and a partition. `.await` waits for the acknowledgement, and
+    /// `.queue().await` only until the record is queued.
+    pub fn send_deliveries<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a events::Delivery,
+    ) -> topology_runtime::Sending<'a, format::Utf8, format::Avro<events::Delivery>> {
+        self.producer
+            .record(
+                &topics::DELIVERIES,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Waits until the brokers have acknowledged the records that were queued before the call.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a record that this task has queued was not written, or another that no flush has reported.
+    pub async fn flush(&self) -> Result<(), SendError> {
+        self.producer.flush().await
+    }
+
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &embed::ServiceHandle {
+        self.producer.service()
+    }
+
+    /// Takes the records that a client [in memory](Self::in_memory) has written to a topic since the last call.
+    ///
+    /// # Panics
+    ///
+    /// If the client writes to a cluster.
+    #[track_caller]
+    pub fn written<K: runtime::Format, V: runtime::Format>(
+        &self,
+        topic: &runtime::Topic<K, V>,
+    ) -> Vec<runtime::Message<K::Value, V::Value>> {
+        self.producer.written(topic)
+    }
+}
+
+/// Runs `office` until `service` returns or the process receives a shutdown signal.
+///
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
+pub fn run<F, Fut>(service: F) -> ExitCode
+where
+    F: FnOnce(Office, Context) -> Fut + Send,
+    Fut: Future<Output = Result<(), HandlerError>> + Send,
+{
+    producer().run(|producer, context| service(Office { producer }, context))
+}
+
+fn producer() -> ProducerService {
+    ProducerService::new(SERVICE)
+        .topic(topics::ARTICLES)
+        .topic(topics::SUPPLIERS)
+        .topic(topics::SHELVES)
+        .topic(topics::PRICES)
+        .topic(topics::SALES)
+        .topic(topics::DELIVERIES)
+}
+
+/// The forms of earlier releases.
+#[doc(hidden)]
+impl Office {
     pub async fn connect(
         config: embed::Config,
     ) -> Result<embed::Connected<Self>, embed::Error> {
         Ok(producer().connect(config).await?.map(|producer| Self { producer }))
     }
 
-    /// Queues a record for `articles`. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_articles<'a>(
         &'a self,
         key: &'a str,
@@ -61,7 +317,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `articles`.
     pub async fn queue_all_articles(
         &self,
         records: impl IntoIterator<Item = (String, events::Article)>,
@@ -77,7 +332,6 @@ impl Office {
             .await
     }
 
-    /// Queues every key-value pair of a stream for `articles` as it arrives.
     pub async fn queue_stream_articles(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Article)>,
@@ -93,30 +347,6 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `articles`. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_articles(
-        &self,
-        key: &str,
-        value: &events::Article,
-    ) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<
-                    format::Utf8,
-                    format::Avro<events::Article>,
-                >::new(topics::ARTICLES.name()),
-                key,
-                value,
-            )
-            .await
-    }
-
-    /// Queues a tombstone for `articles`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn tombstone_articles<'a>(
         &'a self,
         key: &'a str,
@@ -129,23 +359,6 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `articles`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn delete_articles(&self, key: &str) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<format::Utf8, format::Nothing>::new(topics::ARTICLES.name()),
-                key,
-                &(),
-            )
-            .await
-    }
-
-    /// Queues a record for `suppliers`. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_suppliers<'a>(
         &'a self,
         key: i64,
@@ -162,7 +375,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `suppliers`.
     pub async fn queue_all_suppliers(
         &self,
         records: impl IntoIterator<Item = (i64, events::Supplier)>,
@@ -178,7 +390,6 @@ impl Office {
             .await
     }
 
-    /// Queues every key-value pair of a stream for `suppliers` as it arrives.
     pub async fn queue_stream_suppliers(
         &self,
         records: impl topology_runtime::Stream<Item = (i64, events::Supplier)>,
@@ -194,30 +405,6 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `suppliers`. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_suppliers(
-        &self,
-        key: i64,
-        value: &events::Supplier,
-    ) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<
-                    format::Long,
-                    format::Avro<events::Supplier>,
-                >::new(topics::SUPPLIERS.name()),
-                &key,
-                value,
-            )
-            .await
-    }
-
-    /// Queues a tombstone for `suppliers`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn tombstone_suppliers(
         &self,
         key: i64,
@@ -230,23 +417,6 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `suppliers`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn delete_suppliers(&self, key: i64) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<format::Long, format::Nothing>::new(topics::SUPPLIERS.name()),
-                &key,
-                &(),
-            )
-            .await
-    }
-
-    /// Queues a record for `shelves`. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_shelves<'a>(
         &'a self,
         key: &'a str,
@@ -263,7 +433,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `shelves`.
     pub async fn queue_all_shelves(
         &self,
         records: impl IntoIterator<Item = (String, events::Shelf)>,
@@ -279,7 +448,6 @@ impl Office {
             .await
     }
 
-    /// Queues every key-value pair of a stream for `shelves` as it arrives.
     pub async fn queue_stream_shelves(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Shelf)>,
@@ -295,30 +463,6 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `shelves`. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_shelves(
-        &self,
-        key: &str,
-        value: &events::Shelf,
-    ) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<
-                    format::Utf8,
-                    format::Avro<events::Shelf>,
-                >::new(topics::SHELVES.name()),
-                key,
-                value,
-            )
-            .await
-    }
-
-    /// Queues a tombstone for `shelves`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn tombstone_shelves<'a>(
         &'a self,
         key: &'a str,
@@ -331,25 +475,6 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `shelves`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn delete_shelves(&self, key: &str) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<format::Utf8, format::Nothing>::new(topics::SHELVES.name()),
-                key,
-                &(),
-            )
-            .await
-    }
-
-    /// Queues a record for `prices`. `.await` resolves once it is queued.
-    ///
-    /// In cents, by article.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_prices<'a>(
         &'a self,
         key: &'a str,
@@ -363,7 +488,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `prices`.
     pub async fn queue_all_prices(
         &self,
         records: impl IntoIterator<Item = (String, i64)>,
@@ -376,7 +500,6 @@ impl Office {
             .await
     }
 
-    /// Queues every key-value pair of a stream for `prices` as it arrives.
     pub async fn queue_stream_prices(
         &self,
         records: impl topology_runtime::Stream<Item = (String, i64)>,
@@ -389,29 +512,6 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `prices`. Resolves when the brokers acknowledge it.
-    ///
-    /// In cents, by article.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_prices(
-        &self,
-        key: &str,
-        value: i64,
-    ) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<format::Utf8, format::Long>::new(topics::PRICES.name()),
-                key,
-                &value,
-            )
-            .await
-    }
-
-    /// Queues a tombstone for `prices`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn tombstone_prices<'a>(
         &'a self,
         key: &'a str,
@@ -424,25 +524,6 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `prices`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn delete_prices(&self, key: &str) -> Result<Delivery, SendError> {
-        self.producer
-            .send(
-                &Topic::<format::Utf8, format::Nothing>::new(topics::PRICES.name()),
-                key,
-                &(),
-            )
-            .await
-    }
-
-    /// Queues a record for `sales`. `.await` resolves once it is queued.
-    ///
-    /// Pieces sold, by article.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_sales<'a>(
         &'a self,
         key: &'a str,
@@ -456,7 +537,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `sales`.
     pub async fn queue_all_sales(
         &self,
         records: impl IntoIterator<Item = (String, i64)>,
@@ -464,7 +544,6 @@ impl Office {
         self.producer.queue_all(&topics::SALES, records).await
     }
 
-    /// Queues every key-value pair of a stream for `sales` as it arrives.
     pub async fn queue_stream_sales(
         &self,
         records: impl topology_runtime::Stream<Item = (String, i64)>,
@@ -472,25 +551,6 @@ impl Office {
         self.producer.queue_stream(&topics::SALES, records).await
     }
 
-    /// Sends a record to `sales`. Resolves when the brokers acknowledge it.
-    ///
-    /// Pieces sold, by article.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_sales(
-        &self,
-        key: &str,
-        value: i64,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::SALES, key, &value).await
-    }
-
-    /// Queues a record for `deliveries`. `.await` resolves once it is queued.
-    ///
-    /// By article.
-    ///
-    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
-    /// by the exit code.
     pub fn queue_deliveries<'a>(
         &'a self,
         key: &'a str,
@@ -504,7 +564,6 @@ impl Office {
             )
     }
 
-    /// Queues every key-value pair of an iterator for `deliveries`.
     pub async fn queue_all_deliveries(
         &self,
         records: impl IntoIterator<Item = (String, events::Delivery)>,
@@ -512,56 +571,15 @@ impl Office {
         self.producer.queue_all(&topics::DELIVERIES, records).await
     }
 
-    /// Queues every key-value pair of a stream for `deliveries` as it arrives.
     pub async fn queue_stream_deliveries(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Delivery)>,
     ) -> Result<(), SendError> {
         self.producer.queue_stream(&topics::DELIVERIES, records).await
     }
-
-    /// Sends a record to `deliveries`. Resolves when the brokers acknowledge it.
-    ///
-    /// By article.
-    ///
-    /// Each sequential call costs one round trip to the broker.
-    pub async fn send_deliveries(
-        &self,
-        key: &str,
-        value: &events::Delivery,
-    ) -> Result<Delivery, SendError> {
-        self.producer.send(&topics::DELIVERIES, key, value).await
-    }
-
-    /// Waits until the brokers have acknowledged the records that were queued before the call.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a record that this task has queued was not written, or another that no flush has reported.
-    pub async fn flush(&self) -> Result<(), SendError> {
-        self.producer.flush().await
-    }
 }
 
-/// Runs `office` until `service` returns or the process receives a shutdown signal.
-///
-/// `service` is called once the topics exist and their schemas are registered. It should return soon after
-/// its context signals shutdown. Queued records are flushed before the process exits.
-pub fn run<F, Fut>(service: F) -> ExitCode
-where
-    F: FnOnce(Office, Context) -> Fut + Send,
-    Fut: Future<Output = Result<(), HandlerError>> + Send,
-{
-    producer().run(|producer, context| service(Office { producer }, context))
-}
-
-/// Runs `service` in a test, without a cluster, and returns the records that it produced.
-///
-/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
-///
-/// # Errors
-///
-/// Returns the error of `service`.
+#[doc(hidden)]
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,
@@ -572,14 +590,4 @@ where
 {
     producer()
         .run_in_memory(limit, |producer, context| service(Office { producer }, context))
-}
-
-fn producer() -> ProducerService {
-    ProducerService::new(SERVICE)
-        .topic(topics::ARTICLES)
-        .topic(topics::SUPPLIERS)
-        .topic(topics::SHELVES)
-        .topic(topics::PRICES)
-        .topic(topics::SALES)
-        .topic(topics::DELIVERIES)
 }

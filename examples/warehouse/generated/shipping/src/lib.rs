@@ -5,6 +5,17 @@
 //! Looks up the postage of each delivery and totals the pieces shipped.
 //!
 //! Implement [`Shipping`] and pass it to [`run`].
+//!
+//! ```no_run
+//! use warehouse_shipping::embed::Config;
+//!
+//! async fn serve(
+//!     handler: impl warehouse_shipping::Shipping,
+//! ) -> Result<(), warehouse_shipping::embed::Error> {
+//!     let service = warehouse_shipping::processor(handler).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -19,6 +30,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use warehouse_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.
@@ -69,6 +81,16 @@ pub trait Shipping: Send + Sync + 'static {
         key: &str,
         event: &events::Delivery,
     ) -> impl Future<Output = Result<i64, HandlerError>> + Send;
+}
+
+impl<H: crate::Shipping> crate::Shipping for std::sync::Arc<H> {
+    fn postage(
+        &self,
+        key: &str,
+        event: &events::Delivery,
+    ) -> impl Future<Output = Result<i64, HandlerError>> + Send {
+        H::postage(self, key, event)
+    }
 }
 
 /// Runs the service until the process receives a shutdown signal or a failed record stops it.

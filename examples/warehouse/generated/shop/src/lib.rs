@@ -4,7 +4,92 @@
 //!
 //! Shows offers and stock levels.
 //!
-//! Implement [`Shop`] and pass it to [`run`].
+//! Implement [`Shop`], and pass it to [`run`], or to [`consumer()`] inside an application.
+//!
+//! ```no_run
+//! use warehouse_shop::{Context, HandlerError, Message, events, embed::Config};
+//!
+//! struct Handlers;
+//!
+//! impl warehouse_shop::Shop for Handlers {
+//!     async fn offers(
+//!         &self,
+//!         message: Message<String, Option<events::Offer>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn stock(
+//!         &self,
+//!         message: Message<String, Option<events::Stock>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn places(
+//!         &self,
+//!         message: Message<String, Option<events::Shelf>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn orders(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn reminders(
+//!         &self,
+//!         message: Message<String, i64>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn takings(
+//!         &self,
+//!         message: Message<String, i64>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn receipts(
+//!         &self,
+//!         message: Message<String, String>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn demand(
+//!         &self,
+//!         message: Message<String, Option<i64>>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//!
+//!     async fn rushes(
+//!         &self,
+//!         message: Message<String, String>,
+//!         context: &Context,
+//!     ) -> Result<(), HandlerError> {
+//!         Ok(())
+//!     }
+//! }
+//!
+//! async fn serve() -> Result<(), warehouse_shop::embed::Error> {
+//!     let service = warehouse_shop::consumer(Handlers).spawn(Config::from_env())?;
+//!     service.stopped().await
+//! }
+//! ```
 #![forbid(unsafe_code)]
 #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
@@ -18,6 +103,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use warehouse_events as events;
+pub use topology_runtime as runtime;
 pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.

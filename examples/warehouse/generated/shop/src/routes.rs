@@ -20,7 +20,7 @@ for OffersRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.offers(message, context)
+        H::offers(&self.0, message, context)
     }
 }
 
@@ -37,7 +37,7 @@ for StockRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.stock(message, context)
+        H::stock(&self.0, message, context)
     }
 }
 
@@ -54,7 +54,7 @@ for PlacesRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.places(message, context)
+        H::places(&self.0, message, context)
     }
 }
 
@@ -71,7 +71,7 @@ for OrdersRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.orders(message, context)
+        H::orders(&self.0, message, context)
     }
 }
 
@@ -86,7 +86,7 @@ for RemindersRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.reminders(message, context)
+        H::reminders(&self.0, message, context)
     }
 }
 
@@ -101,7 +101,7 @@ for TakingsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.takings(message, context)
+        H::takings(&self.0, message, context)
     }
 }
 
@@ -116,7 +116,7 @@ for ReceiptsRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.receipts(message, context)
+        H::receipts(&self.0, message, context)
     }
 }
 
@@ -133,7 +133,7 @@ for DemandRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.demand(message, context)
+        H::demand(&self.0, message, context)
     }
 }
 
@@ -148,6 +148,80 @@ for RushesRoute<H> {
         context: &topology_runtime::Context,
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
-        self.0.rushes(message, context)
+        H::rushes(&self.0, message, context)
+    }
+}
+
+impl<H: crate::Shop> crate::Shop for Arc<H> {
+    fn offers(
+        &self,
+        message: topology_runtime::Message<String, Option<events::Offer>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::offers(self, message, context)
+    }
+
+    fn stock(
+        &self,
+        message: topology_runtime::Message<String, Option<events::Stock>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::stock(self, message, context)
+    }
+
+    fn places(
+        &self,
+        message: topology_runtime::Message<String, Option<events::Shelf>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::places(self, message, context)
+    }
+
+    fn orders(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::orders(self, message, context)
+    }
+
+    fn reminders(
+        &self,
+        message: topology_runtime::Message<String, i64>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::reminders(self, message, context)
+    }
+
+    fn takings(
+        &self,
+        message: topology_runtime::Message<String, i64>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::takings(self, message, context)
+    }
+
+    fn receipts(
+        &self,
+        message: topology_runtime::Message<String, String>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::receipts(self, message, context)
+    }
+
+    fn demand(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::demand(self, message, context)
+    }
+
+    fn rushes(
+        &self,
+        message: topology_runtime::Message<String, String>,
+        context: &topology_runtime::Context,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        H::rushes(self, message, context)
     }
 }

@@ -16,12 +16,12 @@ fn main() -> ExitCode {
 
 async fn produce(office: Office, context: Context) -> Result<(), HandlerError> {
     for ((name, days), number) in SUPPLIERS.into_iter().zip(1..) {
-        office.queue_suppliers(number, &events::Supplier { name: name.to_owned(), days }).await?;
+        office.send_suppliers(number, &events::Supplier { name: name.to_owned(), days }).queue().await?;
     }
     for (key, title, supplier, price) in ARTICLES {
         let article = events::Article { title: title.to_owned(), supplier, is_listed: true };
-        office.queue_articles(key, &article).await?;
-        office.queue_prices(key, price).await?;
+        office.send_articles(key, &article).queue().await?;
+        office.send_prices(key, price).queue().await?;
     }
     let mut shelves = [40_i64; ARTICLES.len()];
     for turn in 0_usize.. {
@@ -32,8 +32,8 @@ async fn produce(office: Office, context: Context) -> Result<(), HandlerError> {
         }
         shelves[at] -= pieces;
         let shelf = events::Shelf { article: article.to_owned(), pieces: shelves[at] };
-        office.queue_shelves(&format!("shelf-{at}"), &shelf).await?;
-        office.queue_sales(article, pieces).await?;
+        office.send_shelves(&format!("shelf-{at}"), &shelf).queue().await?;
+        office.send_sales(article, pieces).queue().await?;
         if tokio::time::timeout(Duration::from_secs(1), context.stopping()).await.is_ok() {
             break;
         }

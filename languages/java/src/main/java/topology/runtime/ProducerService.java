@@ -84,6 +84,22 @@ public final class ProducerService {
         return connected;
     }
 
+    /** A producer for a test, which needs no cluster. {@link Sender#written} returns its records. */
+    public Connected inMemory() {
+        Written written = new Written();
+        Context context = new Context(topology, name, "0");
+        Outputs outputs = new Outputs(topics, Connection.Namespace.NONE, written.registry, context.metrics);
+        Sender sender = new Sender(outputs, context, Sender.Callers.APPLICATION, Duration.ZERO);
+        sender.openInMemory(written);
+        context.markStarted();
+        RunningService service = new RunningService(context, RunningService.Role.PRODUCER);
+        service.startWithoutProbes(() -> {
+            awaitStop(context);
+            sender.close();
+        });
+        return new Connected(sender, service);
+    }
+
     /**
      * Runs the function without a cluster, and asks it to stop after some time.
      *
@@ -98,7 +114,7 @@ public final class ProducerService {
             context.stop();
         });
         Sender sender = new Sender(outputs, context, Sender.Callers.FUNCTION, Duration.ZERO);
-        sender.open(written.transport());
+        sender.openInMemory(written);
         drive(source, sender, context);
         sender.finish();
         sender.close();

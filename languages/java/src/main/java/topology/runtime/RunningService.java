@@ -53,6 +53,11 @@ public final class RunningService implements AutoCloseable {
         return this;
     }
 
+    /** Starts a service that has no cluster, in a test. */
+    void startWithoutProbes(Runnable body) {
+        threads.newThread(() -> run(null, (connection, same) -> body.run())).start();
+    }
+
     private void run(Connection connection, Body body) {
         try {
             body.run(connection, context);

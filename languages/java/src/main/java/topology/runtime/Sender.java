@@ -3,6 +3,7 @@
 package topology.runtime;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -59,6 +60,7 @@ public final class Sender {
     private final BooleanSupplier isIdle = () -> unacknowledged() == 0;
     private final CountDownLatch connectedOrClosed = new CountDownLatch(1);
     private volatile @Nullable Transport transport;
+    private volatile @Nullable Written memory;
     private long loggedTotal;
 
     Sender(Outputs outputs, Context context, Callers callers, Duration connectTimeout) {
@@ -146,10 +148,28 @@ public final class Sender {
         losses.flush(this::awaitEarlierRecords);
     }
 
+    /**
+     * The records that a producer in memory has written to a topic since the last call.
+     *
+     * @throws IllegalStateException if the producer writes to a cluster
+     */
+    public <K, V> List<Message<K, V>> written(Topic<K, V> topic) {
+        if (memory == null) {
+            throw new IllegalStateException(
+                    "this producer writes to a cluster, and keeps no records; create it with `inMemory`");
+        }
+        return memory.take(topic);
+    }
+
     /** Waits for the records of a function that has returned. A loss that it has handled is no error. */
     void drain() {
         awaitEarlierRecords();
         losses.throwUnreported();
+    }
+
+    void openInMemory(Written written) {
+        memory = written;
+        open(written.transport());
     }
 
     void open(Transport connected) {

@@ -122,6 +122,20 @@ class HarnessTest {
     }
 
     @Test
+    void aProducerInMemoryIsAPlainValue() {
+        ProducerService.Connected producer = new ProducerService("shop", "web", List.of(OUT)).inMemory();
+        Sender sender = producer.sender();
+        assertTrue(producer.service().isReady());
+        sender.send(OUT, "k", "v", null);
+        sender.sendAsync(OUT, "k", "w", null).join();
+        producer.service().close();
+        assertEquals(
+                List.of("v", "w"),
+                sender.written(OUT).stream().map(Message::value).toList());
+        assertThrows(SendException.class, () -> sender.send(OUT, "k", "late", null));
+    }
+
+    @Test
     void aProducerRunsUntilItIsAskedToStop() {
         Written written = new ProducerService("shop", "web", List.of(OUT))
                 .runInMemory(Duration.ZERO, (sender, context) -> {

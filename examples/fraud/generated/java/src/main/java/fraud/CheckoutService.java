@@ -10,11 +10,13 @@ import java.util.function.Consumer;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import topology.runtime.Connection;
 import topology.runtime.Context;
+import topology.runtime.Message;
 import topology.runtime.Outgoing;
 import topology.runtime.ProducerService;
 import topology.runtime.RunningService;
 import topology.runtime.SendException;
 import topology.runtime.Sender;
+import topology.runtime.Topic;
 import topology.runtime.Written;
 
 /** Takes a sample payment every second. */
@@ -63,6 +65,11 @@ public final class CheckoutService {
         /** Waits until all queued records are acknowledged. */
         public void flush() {
             sender.flush();
+        }
+
+        /** The records that a producer from {@code inMemory} has written to a topic since the last call. */
+        public <K, V> List<Message<K, V>> written(Topic<K, V> topic) {
+            return sender.written(topic);
         }
     }
 
@@ -124,6 +131,11 @@ public final class CheckoutService {
     /** Connects inside an application, and waits up to 30 seconds for the topics and their schemas. */
     public static Connected connect(Connection connection) {
         return new Connected(declare().connect(connection));
+    }
+
+    /** A producer for a test, which needs no cluster. Its method {@code written} returns the records. */
+    public static Connected inMemory() {
+        return new Connected(declare().inMemory());
     }
 
     /** Runs the source without a cluster, for a test, and asks it to stop after some time. */
