@@ -149,19 +149,26 @@ pub(crate) fn a_remote_rollout_outlasts_an_outage_and_compaction() {
     let (good, bad, cluster) = (good(), bad(), cluster());
     let network = Network::new(Delays::round_trip_ms(40));
     let remote = network.kafka(&cluster.servers());
+    // Call this under traffic, which supersedes records.
     let compact = || {
-        let before = admin::committed_pairs(&cluster, CHANGELOG).len();
-        cluster.clean().expect("the cluster runs");
-        assert!(admin::committed_pairs(&cluster, CHANGELOG).len() < before, "nothing was compacted");
+        poll::until("the changelog is compacted", 60, || {
+            let before = admin::committed_pairs(&cluster, CHANGELOG).len();
+            cluster.clean().expect("the cluster runs");
+            let after = admin::committed_pairs(&cluster, CHANGELOG).len();
+            (after < before).then_some(()).ok_or_else(|| format!("{before} records, then {after}"))
+        });
     };
     good.apply(&cluster);
     let mut instances = ["0", "1"].map(|instance| start(&good, "summed", &remote, instance));
     let mut sales = 0;
     for (wanted, replaced) in [(&bad, &good), (&good, &bad)] {
-        sales += under_traffic(&cluster, || expect_shares(&instances, 2)).1;
+        let ((), sold) = under_traffic(&cluster, || {
+            expect_shares(&instances, 2);
+            compact();
+        });
+        sales += sold;
         expect_totals(&cluster, (sales, sales), &instances.each_ref());
         run_printed(&format!("`topology apply --delete-values {DELETED}`"), wanted, &cluster);
-        compact();
         cluster.broker(1).stop().expect("the broker runs");
         instances.iter().for_each(|instance| instance.wait_for("no broker can be reached", 1));
         cluster.broker(1).start().expect("the broker is stopped");
@@ -174,10 +181,10 @@ pub(crate) fn a_remote_rollout_outlasts_an_outage_and_compaction() {
                 instance
             });
             expect_shares(&new, 2);
+            compact();
             new
         });
         (instances, sales) = (new, sales + sold);
-        compact();
         start(replaced, "summed", &remote, "2").wait_for("has recorded another flow", 1);
     }
     expect_totals(&cluster, (sales, sales), &instances.each_ref());
