@@ -14,7 +14,6 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
 use crate::service::embed::ServiceHandle;
 use crate::service::panics::caught;
-use crate::service::signal::StopSignal;
 use crate::service::{self, Service, ServiceError, ShutdownDeadline, embed, no_routes};
 
 /// A service that produces records from its own source, such as a timer, a socket or a file.
@@ -87,7 +86,7 @@ impl ProducerService {
     ///
     /// Fails if the configuration is not valid, or outside a Tokio runtime. The handle and the records report later errors.
     pub fn connect_lazy(self, config: embed::Config) -> Result<Producer, embed::Error> {
-        let startup = Startup { has_succeeded: StopSignal::new(), timeout: config.connect_timeout };
+        let startup = Startup::new(config.connect_timeout);
         let service = embed::create(self.info, config)?;
         let producer = self.create(&service).map_err(|error| embed::Error::of(&error))?;
         let (created, has_succeeded) = (producer.clone(), startup.has_succeeded.clone());

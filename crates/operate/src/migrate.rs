@@ -30,7 +30,7 @@ use topology::internal::ir::Service;
 
 pub use self::paths::PathMigration;
 use self::process::MigratorProcess;
-use crate::event::Observer;
+use crate::event::{Event, Observer};
 use crate::failure::Failure;
 use crate::log::backlog;
 use crate::operations::context::ClusterContext;
@@ -251,7 +251,12 @@ impl<'a> ProcessorMigration<'a> {
         let mut instances = ProcessorInstances::find(self.context, &self.program, observer)?;
         let drained = savepoint::reach(self.context, name, Drain::IfPossible, observer)?;
         self.require_no_partial_aggregates()?;
-        let stop = || instances.stop_all().and_then(|()| self.require_no_partial_aggregates());
+        let stop = || {
+            if instances.are_external()? {
+                observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
+            }
+            instances.stop_all().and_then(|()| self.require_no_partial_aggregates())
+        };
         let written = drained.stop_remaining(stop).and_then(|paused| {
             self.drop_stages()?;
             migrator.finish().map(|_| paused)

@@ -91,7 +91,7 @@ pub struct Producer {
     pub(crate) shared: Arc<Shared>,
     /// Only the clones of user code have these.
     service: Option<ServiceHandle>,
-    startup: Option<startup::Startup>,
+    startup: Option<Arc<startup::Startup>>,
 }
 
 /// A client that a higher layer attaches to a producer. The producer does not know its type.

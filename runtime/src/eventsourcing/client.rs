@@ -292,8 +292,7 @@ impl Producer {
         command: &V::Borrowed,
     ) -> CommandRequest<'_> {
         if self.is_starting() {
-            let reason = "the producer has not connected yet".to_owned();
-            let request = Err(SendError::Unavailable { topic: topic.cluster_name().to_owned(), reason });
+            let request = Err(self.not_connected(topic.cluster_name()));
             return CommandRequest { producer: self, topic: topic.cluster_name(), request };
         }
         let mut bytes = Vec::new();

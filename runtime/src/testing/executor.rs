@@ -29,6 +29,8 @@ impl Executor {
         if Handle::try_current().is_err() {
             return runtime.block_on(future);
         }
+        // The body of a test is not a task. A task may come from `spawn_blocking`, and then holds up nothing.
+        let limit = if tokio::task::try_id().is_some() { Duration::MAX } else { BLOCKING_LIMIT };
         let _entered = runtime.enter();
         let (waker, start) = (Waker::from(Arc::new(Unpark(thread::current()))), Instant::now());
         // The calling task cannot yield, so it would never get a new budget.
@@ -38,11 +40,11 @@ impl Executor {
                 return output;
             }
             assert!(
-                start.elapsed() < BLOCKING_LIMIT,
+                start.elapsed() < limit,
                 "this call has blocked the test's Tokio runtime for {BLOCKING_LIMIT:?}, and may be waiting for one of its \
                  tasks\n  help: in an asynchronous test, await `send_async`, or give a producer's function `in_memory()`"
             );
-            thread::park_timeout(BLOCKING_LIMIT.saturating_sub(start.elapsed()));
+            thread::park_timeout(BLOCKING_LIMIT);
         }
     }
 }

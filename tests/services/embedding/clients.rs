@@ -23,22 +23,30 @@ pub(crate) fn a_lazy_producer_waits_for_its_cluster() {
     cluster.broker(1).stop().expect("the broker runs");
     let patient = connect(config.clone().connect_timeout(Duration::from_mins(2))).expect("it needs no broker");
     let hasty = connect(config.connect_timeout(Duration::from_millis(200))).expect("it needs no broker");
-    let waiting = runtime.spawn(async move { patient.record(&ORDERS, Lent(&()), Lent("early")).partition(2).await });
+    let early = Vec::from_iter((0..300).map(|number| number.to_string()));
+    let (values, local) = (early.clone(), tokio::task::LocalSet::new());
+    // One thread polls these tasks in order, up to the wait.
+    let waiting = Vec::from_iter(values.into_iter().map(|value| {
+        let patient = patient.clone();
+        local.spawn_local(async move { patient.record(&ORDERS, Lent(&()), Lent(&*value)).partition(2).await })
+    }));
 
-    let refused = runtime.block_on(hasty.send(&ORDERS, &(), "refused"));
+    let refused = local.block_on(&runtime, hasty.send(&ORDERS, &(), "refused"));
     assert!(matches!(&refused, Err(SendError::Unavailable { reason, .. }) if reason.contains("did not connect")));
     assert!(!hasty.service().health().is_ready());
 
     cluster.broker(1).start().expect("the broker is stopped");
     admin::create(&cluster, "orders", 3, &[]);
-    let delivery = runtime.block_on(waiting).expect("the task does not panic").expect("the record has waited");
-    assert_eq!((delivery.partition, delivery.offset), (2, 0));
+    for (task, offset) in waiting.into_iter().zip(0..) {
+        let delivery = local.block_on(&runtime, task).expect("the task does not panic").expect("the record has waited");
+        assert_eq!((delivery.partition, delivery.offset), (2, offset));
+    }
     runtime.block_on(async {
         hasty.service().ready().await.expect("it has kept trying");
         hasty.record(&ORDERS, Lent(&()), Lent("late")).partition(2).queue().await.expect("it has connected");
         hasty.service().shutdown().await.expect("the record is flushed");
     });
-    assert_eq!(admin::committed_values(&cluster, "orders"), ["early", "late"]);
+    assert_eq!(admin::committed_values(&cluster, "orders"), [early, vec!["late".to_owned()]].concat());
 }
 
 pub(crate) fn the_log_names_handled_and_abandoned_records() {

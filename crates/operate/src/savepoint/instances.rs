@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use launch::supervisor::Action;
 
 use super::{Paused, flow_digest};
-use crate::event::{Event, Observer};
+use crate::event::Observer;
 use crate::failure::Failure;
 use crate::operations::context::{ClusterContext, Group};
 use crate::operations::processes;
@@ -34,13 +34,15 @@ impl<'a> ProcessorInstances<'a> {
         Ok(Self { context, program, observer, group, stopped: Vec::new(), have_exited: false })
     }
 
+    /// Whether instances are running, and none of them belongs to `topology up`.
+    pub(crate) fn are_external(&self) -> Result<bool, Failure> {
+        Ok(!self.group.status.consumers.is_empty() && pause::supervised(self.context, &self.group)?.is_empty())
+    }
+
     /// Waits until the user has stopped the external instances, and then stops those of `topology up`.
     pub(crate) fn stop_all(&mut self) -> Result<(), Failure> {
         let Self { context, observer, .. } = *self;
         let name = self.program.service.name.as_str();
-        if !self.group.status.consumers.is_empty() && pause::supervised(context, &self.group)?.is_empty() {
-            observer.notify(Event::Notice(&format!("after the migration, start only the new version of `{name}`")));
-        }
         let (waited, signal) = interrupt::orderly(observer, |stop| {
             pause::wait_for_external_members(context, name, observer, || stop.load(Ordering::Relaxed))
         })?;

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 
 use super::Producer;
 use super::delivery::{Delivery, Ticket};
+use super::startup::Turn;
 use crate::librdkafka::{Compaction, Outgoing, Receipt};
 use crate::record::error::SendError;
 use crate::schema::format::Format;
@@ -25,7 +26,7 @@ thread_local! {
 }
 
 /// A wait for the producer's startup, or for space in the client's queue.
-type Wait<'a> = Pin<Box<dyn Future<Output = Result<(), SendError>> + Send + 'a>>;
+type Wait<'a> = Pin<Box<dyn Future<Output = Result<Option<Turn>, SendError>> + Send + Sync + 'a>>;
 
 /// The key or the value of a record to queue, either borrowed or owned.
 pub enum Payload<'a, F: Format> {
@@ -121,19 +122,20 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
     ) -> Poll<Result<T, SendError>> {
         let producer = self.producer;
         loop {
+            let mut turn = None;
             if let Some(wait) = &mut self.wait {
                 let outcome = ready!(wait.as_mut().poll(context));
                 self.wait = None;
-                outcome?;
+                turn = outcome?;
             }
-            if producer.is_starting() {
-                self.wait = Some(Box::pin(producer.await_startup(self.topic.cluster_name())));
+            if turn.is_none() && producer.needs_turn() {
+                self.wait = Some(Box::pin(producer.await_turn(self.topic.cluster_name())));
             } else if let Some(accepted) = attempt(self)? {
                 return Poll::Ready(Ok(accepted));
             } else {
                 self.wait = Some(Box::pin(async move {
                     producer.shared.client.queue_space().await;
-                    Ok(())
+                    Ok(turn)
                 }));
             }
         }

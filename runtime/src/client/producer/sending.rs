@@ -22,9 +22,9 @@ use crate::schema::format::Format;
 /// # }
 /// ```
 ///
-/// Records with the same key keep the order in which they were first polled. If the client's queue is full (50,000
-/// records or 32 MiB), a record waits for space. Dropping the future does not withdraw a record that is in that queue.
-/// A record that is dropped earlier, or that fails afterwards, is logged as a warning.
+/// Records with the same key keep the order in which they were first polled, unless the client's queue is full (50,000
+/// records or 32 MiB). A record then waits for space, and a concurrent one may overtake it. Dropping the future does
+/// not withdraw a queued record. A record that is dropped earlier, or that fails afterwards, is logged as a warning.
 #[must_use = "the record is sent by `.await`, or queued by `.queue().await`"]
 pub struct Sending<'a, K: Format, V: Format> {
     record: Queueing<'a, K, V>,

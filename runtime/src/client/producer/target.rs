@@ -1,5 +1,6 @@
 //! The destination of a producer's records: a cluster, or an in-memory sink for tests.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -27,6 +28,8 @@ pub(crate) enum Target {
 pub(crate) struct MemorySink {
     topics: Vec<&'static str>,
     written: Mutex<Vec<(usize, OwnedRecord)>>,
+    /// The records that `take_of` has removed, whose offsets are not used again.
+    taken: AtomicUsize,
     ack_registry: Arc<AckRegistry>,
     queued: QueuedRecords,
     limits: Limits,
@@ -155,6 +158,7 @@ impl MemorySink {
             topics: topics.iter().map(|schemas| schemas.topic).collect(),
             limits: Limits::new(topics.len()),
             written: Mutex::default(),
+            taken: AtomicUsize::new(0),
             ack_registry: Arc::default(),
             queued: QueuedRecords::default(),
             ends: Mutex::default(),
@@ -178,7 +182,7 @@ impl MemorySink {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
         let stored = OwnedRecord {
             partition: record.partition.unwrap_or_default(),
-            offset: i64::try_from(written.len()).unwrap_or(i64::MAX),
+            offset: i64::try_from(written.len() + self.taken.load(Ordering::Relaxed)).unwrap_or(i64::MAX),
             timestamp: record.timestamp,
             key: record.key.map(<[u8]>::to_vec),
             value: record.value.map(<[u8]>::to_vec),
@@ -199,7 +203,10 @@ impl MemorySink {
     /// Takes only the records of one topic.
     pub(crate) fn take_of(&self, topic: &str) -> Vec<OwnedRecord> {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
-        written.extract_if(.., |(number, _)| self.topics[*number] == topic).map(|(_, record)| record).collect()
+        let records = written.extract_if(.., |(number, _)| self.topics[*number] == topic).map(|(_, record)| record);
+        let records = Vec::from_iter(records);
+        self.taken.fetch_add(records.len(), Ordering::Relaxed);
+        records
     }
 
     pub(crate) fn take(&self) -> Vec<(usize, OwnedRecord)> {

@@ -145,8 +145,16 @@ impl ServiceHandle {
 
     /// Waits until a service that was expected to become ready has stopped, and returns the reason.
     pub(crate) async fn early_stop(&self) -> Error {
-        let shut_down = || Error::new(ErrorKind::ShutDown, format!("`{}` has been shut down", self.0.name));
-        self.stopped().await.err().unwrap_or_else(shut_down)
+        self.stopped().await.err().unwrap_or_else(|| self.shut_down())
+    }
+
+    /// As [`early_stop`](Self::early_stop), but `None` while the service runs.
+    pub(crate) fn stop_reason(&self) -> Option<Error> {
+        Some(self.0.outcome.borrow().clone()?.err().unwrap_or_else(|| self.shut_down()))
+    }
+
+    fn shut_down(&self) -> Error {
+        Error::new(ErrorKind::ShutDown, format!("`{}` has been shut down", self.0.name))
     }
 
     /// The error for a connection that has taken longer than `limit`, with what it is waiting for.

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use tracing::{Event, Instrument as _, Span, Subscriber};
+use tracing::{Event, Instrument as _, Level, Span, Subscriber};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
@@ -41,6 +41,10 @@ impl RecordPosition {
     #[inline]
     fn span(self) -> Span {
         let Self { topic, partition, offset } = self;
+        // Without a subscriber, `tracing` would pass each span to the crate `log`, as an error.
+        if !tracing::span_enabled!(target: TARGET, Level::ERROR) {
+            return Span::none();
+        }
         tracing::error_span!(target: TARGET, "record", topic, partition, offset)
     }
 }
