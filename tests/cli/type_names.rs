@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use topology_tests::binary::{self, assert_contains};
 use topology_tests::project;
 
-use crate::folder::write;
+use crate::folder::{commit_all, write};
 
 const LOCK: &str = "generated/topology.lock";
 const MANIFEST: &str = "topology: shop
@@ -129,4 +129,31 @@ fn a_merge_conflict_keeps_the_names_unless_one_has_two_owners() {
 
     project::edit(&root.join(LOCK), theirs, "");
     regenerate(root);
+}
+
+#[test]
+fn lint_reports_a_name_that_passes_to_another_branch() {
+    let findings = |version: u32, title: Option<&str>, tags: &[&str]| {
+        let text = format!("topology: shop\nversion: {version}\nschemas: {{ event: event.json }}\n");
+        let folder = project::manifest(&(text + "topics: { events: { value: event, framing: none } }\n"));
+        let branch = |tag: &&str| {
+            let mut branch = json!({"type": "object", "required": ["type"], "properties": {"type": {"const": tag}}});
+            title.inspect(|title| branch["title"] = json!(format!("{title}{tag}")));
+            branch
+        };
+        let union = |tags: &[&str]| json!({"title": "Payment", "oneOf": tags.iter().map(branch).collect::<Value>()});
+        write(folder.path(), "event.json", &union(&["Captured", "Refunded"]).to_string());
+        commit_all(folder.path());
+        write(folder.path(), "event.json", &union(tags).to_string());
+        binary::run(folder.path(), &["lint", "--against", "HEAD", "--format", "json"]).stdout
+    };
+    let inserted = ["Declined", "Captured", "Refunded"];
+    for tags in [&inserted[..], &["Declined", "Refunded"], &["Refunded", "Captured"]] {
+        let expected = ["`Payment1` now stands for another branch of `Payment`", "the branch with `type: Captured`"];
+        assert_contains(&findings(1, None, tags), &expected);
+    }
+    let appended = findings(1, None, &["Captured", "Refunded", "Declined"]);
+    for remedied in [appended, findings(1, Some("Was"), &inserted), findings(2, None, &inserted)] {
+        assert!(remedied.starts_with('{') && !remedied.contains("schema::name-reassigned"), "{remedied}");
+    }
 }

@@ -10,7 +10,7 @@ use topology::internal::rust::locked_types;
 
 use super::surface::{Ecosystem, PACKAGE, Surface};
 use crate::internal::events::constructor::MAX_PARAMETERS;
-use crate::internal::languages::description::{Description, Field, Kind, Type};
+use crate::internal::languages::description::{DefinitionId, Description, Field, Kind, Type};
 
 /// The named types as one language sees them.
 pub(super) struct Types<'a> {
@@ -37,11 +37,11 @@ pub(super) fn names(topology: &Topology, description: &Description<'_>) -> Vec<S
 
 impl Types<'_> {
     pub(super) fn add_to(&self, surface: &mut Surface) {
-        for (definition, name) in self.description.definitions.iter().zip(self.names) {
+        for (id, (definition, name)) in self.description.definitions.iter().zip(self.names).enumerate() {
             let item = format!("type `{name}`");
             let shape = match &definition.kind {
                 Kind::Record { fields, rest, .. } => {
-                    self.add_fields(surface, name, fields, definition.format);
+                    self.add_fields(surface, id, fields);
                     if let Some(rest) = rest {
                         surface.add(&item, format!("the map of additional properties of `{name}`"), &self.shape(rest));
                     }
@@ -67,13 +67,15 @@ impl Types<'_> {
         }
     }
 
-    fn add_fields(&self, surface: &mut Surface, record: &str, fields: &[Field<'_>], format: Format) {
+    fn add_fields(&self, surface: &mut Surface, id: DefinitionId, fields: &[Field<'_>]) {
+        let (record, format) = (&self.names[id], self.description.definitions[id].format);
         let parent = format!("type `{record}`");
         let mut required = Vec::new();
-        for field in fields {
+        for (index, field) in fields.iter().enumerate() {
             let is_nullable =
                 field.value == Type::Null || matches!(&field.value, Type::Union(all) if all.contains(&Type::Null));
-            let has_default = field.default.is_some() || (is_nullable && self.ecosystem != Ecosystem::Python);
+            let has_default =
+                self.description.default(id, index).is_some() || (is_nullable && self.ecosystem != Ecosystem::Python);
             let shape = format!("{}{}", if field.is_required { "" } else { "optional " }, self.shape(&field.value));
             let item = surface.add(&parent, format!("field `{record}.{}`", field.name), &shape);
             if field.is_required && !has_default {

@@ -19,7 +19,9 @@ mod services;
 
 use std::collections::BTreeMap;
 
+use schema::json::Json;
 use topology::internal::ir::{Language, Topology};
+use topology::internal::rust::Tag;
 
 pub use contract::{Contract, Reference};
 pub use protobuf::ProtoFile;
@@ -43,6 +45,10 @@ pub struct Description<'t> {
     pub topics: Vec<Binding<'t>>,
     /// The services in this language, including those without a stub.
     pub services: Vec<Service<'t>>,
+    /// The defaults of JSON properties, by their definition and index.
+    json_defaults: BTreeMap<(DefinitionId, usize), Json>,
+    /// The tags of JSON unions.
+    pub(crate) tags: BTreeMap<DefinitionId, Tag>,
 }
 
 impl<'t> Description<'t> {
@@ -54,11 +60,19 @@ impl<'t> Description<'t> {
         Self {
             name: topology.name.value.as_str(),
             definitions: types.definitions,
+            json_defaults: types.json_defaults,
+            tags: types.tags,
             proto_files: protobuf.all,
             topics: topology.topics.iter().map(|topic| Binding::new(topology, topic, &schemas)).collect(),
             schemas,
             services: topology.package_services(language).map(|service| Service::new(topology, service)).collect(),
         }
+    }
+
+    /// The default of a record's field in either format.
+    pub(crate) fn default(&self, id: DefinitionId, index: usize) -> Option<&Json> {
+        let Kind::Record { fields, .. } = &self.definitions[id].kind else { return None };
+        fields[index].default.or_else(|| self.json_defaults.get(&(id, index)))
     }
 
     /// The services that get a stub: those without `command` and `external`.

@@ -19,6 +19,7 @@ fn the_types_of_every_format_compile_and_roundtrip() {
     let workspace = with_programs();
     workspace.run("roundtrip");
     workspace.run("peers");
+    workspace.run("tags");
 }
 
 #[test]
@@ -35,6 +36,11 @@ fn with_programs() -> Workspace {
     let cases = include_str!("../projects/formats/logical.txt");
     workspace.write("", &[File::scaffold("services/roundtrip/src/logical.txt", cases)]);
     workspace.write("", &program("peers", "['serde']", PEERS));
+    let mut tags = files(&load(&repository().join("codegen/tests/projects/tags/topology.yaml")));
+    tags.retain(|file| file.path.starts_with("generated/"));
+    workspace.write("tags", &tags);
+    workspace.write("", &program("tags", "[]", "tags-events = { path = \"../../tags/generated/events\" }\n"));
+    workspace.write("", &[File::scaffold("services/tags/src/cases.txt", include_str!("../projects/tags/cases.txt"))]);
     workspace
 }
 

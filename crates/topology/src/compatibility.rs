@@ -8,6 +8,7 @@ mod abandoned;
 mod against;
 mod audience;
 mod backfill;
+mod branch_names;
 mod conflicts;
 mod declared;
 mod derivable;
@@ -44,6 +45,7 @@ pub use abandoned::TOPIC_ABANDONED;
 pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
 pub use backfill::BackfillScope;
+pub(crate) use branch_names::RULES as BRANCH_RULES;
 pub use declared::{Compared, Declared};
 pub use derivable::{DerivableBranch, derivable_branches};
 pub use encoding::{ENCODING_CHANGED, allows_encoding_change, encodes_like};
@@ -63,7 +65,8 @@ pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
 /// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
-pub(crate) const CODES: [&str; 15] = [
+pub(crate) const CODES: [&str; 16] = [
+    branch_names::NAME_REASSIGNED,
     ENCODING_CHANGED,
     PRIMITIVE_CHANGED,
     ROLL_OUT,

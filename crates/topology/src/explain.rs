@@ -47,6 +47,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(flows::RULES)
         .chain(service_tests::RULES)
         .chain(schema::RULES)
+        .chain(crate::internal::compatibility::BRANCH_RULES)
         .chain(crate::internal::compatibility::TOPIC_RULES)
         .chain(crate::internal::compatibility::NAMESPACE_RULES)
         .chain(crate::internal::compatibility::PACKAGE_RULES)

@@ -37,6 +37,7 @@ mod hosting;
 mod wire;
 mod unknown_fields;
 mod protobuf_form;
+mod json_typing;
 mod apply_defaults;
 mod headers;
 mod package;
@@ -114,6 +115,7 @@ pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, S
 pub use headers::ConstantHeader;
 pub(crate) use headers::HeaderValue;
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
+pub(crate) use json_typing::{JsonTypeStyle, JsonTyping};
 pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
 pub use language::Language;
 pub(crate) use language::Library;

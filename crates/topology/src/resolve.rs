@@ -65,6 +65,7 @@ mod damage;
 mod tests;
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(crate) use contract::Project;
@@ -86,7 +87,8 @@ use service::Services;
 use crate::findings::Findings;
 use crate::grammar::MANIFEST;
 use crate::grammar::topic::DEFAULTS;
-use crate::internal::ir::{Layers, Payload, Topology};
+use crate::internal::ir::{Choice, Layers, Payload, SchemaId, Service, Topology};
+use crate::internal::rust::json::assign_style;
 use crate::name::TopologyName;
 use crate::source::{Sources, Spanned};
 use crate::syntax::Tree;
@@ -128,17 +130,21 @@ fn resolve_with(
     let defaults =
         root.get("defaults").and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
     let service_defaults = versioned_defaults::services(defaults.as_ref(), version.value, findings);
-    let (protobuf_form, global_compatibility) = versioned_defaults::schemas(defaults.as_ref(), version.value, findings);
+    let (protobuf_form, json_types, global_compatibility) =
+        versioned_defaults::schemas(defaults.as_ref(), version.value, findings);
     let apply_defaults = versioned_defaults::apply(defaults.as_ref(), version.value, findings);
     let internal_retention = defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default();
     let defaults = topic::defaults(defaults.as_ref(), findings);
     let connectors = roots.section("connectors", "connector", findings);
     let tables = tables::resolve(&connectors, project.sources, findings);
     let (schemas, section) = (roots.section("schemas", "schema", findings), roots.section("topics", "topic", findings));
-    let contracts = contract::resolve((&schemas, &section), &tables, project, findings);
+    let mut contracts = contract::resolve((&schemas, &section), &tables, project, findings);
     let mut choices = Vec::new();
     let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
+    // A flow is checked against the types of its values, but adds keys, so the style is assigned before and after it.
+    let topic_keys = schemas_of(topics.iter().map(|topic| topic.key.value), &choices);
+    assign_style(&mut contracts.schemas, json_types, &topic_keys);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
         topology: &name.value,
@@ -170,7 +176,10 @@ fn resolve_with(
     let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let package = package::resolve(&root, &contracts, findings);
-    let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
+    let contract::Contracts { mut schemas, files, avro, avro_files, .. } = contracts;
+    let stages = services.list.iter().filter_map(Service::processor).flat_map(|processor| &processor.flow);
+    let stage_keys = schemas_of(stages.map(|stage| stage.key), &choices.borrow());
+    assign_style(&mut schemas, json_types, &(&topic_keys | &stage_keys));
     let topology = Topology {
         name,
         runtime,
@@ -213,6 +222,19 @@ fn resolve_with(
         name_lock: Arc::default(),
     };
     Some(finish(topology, (tree, included, &roots), project.sources, findings))
+}
+
+/// As [`Topology::schemas_of`], before the topology exists.
+fn schemas_of(payloads: impl Iterator<Item = Payload>, choices: &[Choice]) -> BTreeSet<SchemaId> {
+    let mut schemas = BTreeSet::new();
+    for payload in payloads {
+        match payload {
+            Payload::Schema(id) => schemas.extend([id]),
+            Payload::OneOf(id) => schemas.extend(choices[id.index()].schemas.iter().map(|schema| schema.value)),
+            _ => {}
+        }
+    }
+    schemas
 }
 
 /// The steps that need the whole topology.

@@ -38,7 +38,9 @@ use crate::name::ServiceName;
 
 pub use crate::internal::ir::name_lock::NameKey;
 pub use allocate::is_in_prelude;
+pub use json::default::property_default;
 pub use json::logical::{logical_type, logical_types};
+pub use json::tag::{Tag, union_tag};
 pub use locked::{LOCK_PATH, NameScope, avro_file, contested, definition_keys, read_lock, recorded, recording};
 
 /// As [`RustTypes::new`], with the names of the lock file.

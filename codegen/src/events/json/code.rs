@@ -49,6 +49,7 @@ impl Json {
         let compared: Vec<_> =
             compared.chain(rest.map(|(name, shape)| (ident(name), container_contents(shape)))).collect();
         let equality = equality::of_struct(&name, &compared);
+        let default = self.default_impl(id, fields, rest);
         let rest = rest.map(|(name, shape)| {
             let name = ident(name);
             let slot = self.slot(id, fields.len());
@@ -62,7 +63,7 @@ impl Json {
             }
         });
         let members = fields.iter().enumerate().map(|(part, field)| self.member(self.slot(id, part), field));
-        let derives = derives(equality.as_ref());
+        let derives = derives(default.as_ref(), equality.as_ref());
         quote! {
             #doc
             #derives
@@ -71,10 +72,32 @@ impl Json {
                 #rest
             }
 
+            #default
+
             #equality
 
             #read
         }
+    }
+
+    /// Implements `Default` for a struct whose schema has defaults.
+    fn default_impl(&self, id: DefinitionId, fields: &[Field], rest: Option<&(String, Shape)>) -> Option<TokenStream> {
+        let defaults: Vec<_> = fields.iter().enumerate().map(|(part, field)| self.default(id, part, field)).collect();
+        if defaults.iter().all(Option::is_none) {
+            return None;
+        }
+        let name = ident(&self.types.definitions()[id].name);
+        let names = fields.iter().map(|field| &field.ident).chain(rest.map(|(name, _)| name)).map(|name| ident(name));
+        let values = defaults.into_iter().chain(rest.map(|_| None));
+        let values = values.map(|value| value.unwrap_or_else(|| quote!(::std::default::Default::default())));
+        Some(quote! {
+            impl ::std::default::Default for #name {
+                #[doc = " The defaults of the schema, and empty values for the other properties."]
+                fn default() -> Self {
+                    Self { #(#names: #values),* }
+                }
+            }
+        })
     }
 
     fn member(&self, slot: Slot, field: &Field) -> TokenStream {
@@ -138,7 +161,7 @@ impl Json {
             .map(|shape| self.rust_type(Slot { owner: id, logical: None }, shape, Storage::Direct))
             .collect();
         let (first, orders) = (variants.first(), shapes.iter().map(|shape| self.order(shape)));
-        let read = self.read_branch(&definition.name, &variants, &shapes);
+        let read = self.read_branch(id, &variants, &shapes);
         let compared: Vec<_> = variants.iter().cloned().zip(shapes.iter().map(|shape| contents(shape))).collect();
         let equality = equality::of_enum(&name, &compared);
         let traits = equality.is_none().then(|| quote!(PartialEq, Eq, Hash,));
@@ -171,7 +194,7 @@ impl Json {
         let read = self.read_wrapper(&definition.name, shape, slot.logical);
         let order = self.serializer(slot, shape);
         let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
-        let derives = derives(equality.as_ref());
+        let derives = derives(None, equality.as_ref());
         let wrapper = Wrapper { name: name.clone(), field: None, inner: rust_type.clone() };
         let conversions = match shape {
             Shape::Text if slot.logical.is_none() => {
@@ -314,9 +337,11 @@ fn direct(shape: &Shape) -> Option<DefinitionId> {
     }
 }
 
-fn derives(equality: Option<&TokenStream>) -> TokenStream {
+/// Derives the traits that have no implementation.
+fn derives(default: Option<&TokenStream>, equality: Option<&TokenStream>) -> TokenStream {
+    let default = default.is_none().then(|| quote!(Default,));
     let traits = equality.is_none().then(|| quote!(PartialEq, Eq, Hash,));
-    quote!(#[derive(Clone, Debug, Default, #traits ::serde::Serialize)])
+    quote!(#[derive(Clone, Debug, #default #traits ::serde::Serialize)])
 }
 
 fn contents(shape: &Shape) -> Contents {

@@ -9,6 +9,7 @@ use quote::quote;
 use schema::internal::LogicalType;
 use topology::internal::rust::ident::allocate;
 use topology::internal::rust::json::{DefinitionId, Field, Kind, Shape};
+use topology::internal::rust::{Tag, property_default, union_tag};
 
 use super::Json;
 use crate::internal::events::source::ident;
@@ -45,7 +46,8 @@ impl Json {
         let arms = fields.iter().zip(&idents).enumerate().map(|(part, (field, ident))| {
             let logical = self.slot(id, part).logical;
             let text = &field.key;
-            if field.is_required {
+            // A null that the type does not allow counts as absent.
+            if field.is_required && (self.default(id, part, field).is_none() || self.allows_null(&field.shape)) {
                 let value = next(&members, self.seed(&field.shape, logical, text));
                 return quote!(#text => #ident = ::std::option::Option::Some(#value),);
             }
@@ -54,8 +56,11 @@ impl Json {
             let value = next(&members, self.seed(&shape, logical, text));
             quote!(#text => #ident = #value,)
         });
-        let values = fields.iter().zip(&idents).map(|(field, ident)| {
+        let values = fields.iter().zip(&idents).enumerate().map(|(part, (field, ident))| {
             let text = &field.key;
+            if let Some(default) = self.default(id, part, field) {
+                return quote!(#ident: #ident.unwrap_or_else(|| #default));
+            }
             if field.is_required { quote!(#ident: crate::#reading::required(#text, #ident)?) } else { quote!(#ident) }
         });
         let rest_name = rest.map(|(name, _)| ident(name));
@@ -102,6 +107,21 @@ impl Json {
         }
     }
 
+    /// An expression for the default of the property with the index `part`.
+    pub(super) fn default(&self, id: DefinitionId, part: usize, field: &Field) -> Option<TokenStream> {
+        let text = property_default(&self.types.definitions()[id], part)?.to_string();
+        let seed = self.seed(&field.shape, self.slot(id, part).logical, &field.key);
+        let (reading, seed) = (ident(&self.reading), seed.unwrap_or_else(|| quote!(::std::marker::PhantomData)));
+        Some(quote!(crate::#reading::default(#seed, #text)))
+    }
+
+    fn allows_null(&self, shape: &Shape) -> bool {
+        let is_nullable = |shape: &Shape| matches!(shape, Shape::Option(_) | Shape::Any(_) | Shape::Null);
+        let Shape::Named(id) = shape else { return is_nullable(shape) };
+        let kind = &self.types.definitions()[*id].kind;
+        matches!(kind, Kind::OneOf(_) | Kind::Wrapper(_)) && kind.shapes().any(is_nullable)
+    }
+
     /// Deserializes a string enum.
     pub(super) fn read_text(&self, name: &str, texts: &[(String, String)]) -> TokenStream {
         let (name, reading) = (ident(name), ident(&self.reading));
@@ -123,14 +143,23 @@ impl Json {
     }
 
     /// Deserializes a union as the branch that matches the value.
-    pub(super) fn read_branch(&self, name: &str, variants: &[proc_macro2::Ident], shapes: &[&Shape]) -> TokenStream {
-        let (name, reading) = (ident(name), ident(&self.reading));
+    pub(super) fn read_branch(
+        &self,
+        id: DefinitionId,
+        variants: &[proc_macro2::Ident],
+        shapes: &[&Shape],
+    ) -> TokenStream {
+        let definition = &self.types.definitions()[id];
+        let (name, reading) = (ident(&definition.name), ident(&self.reading));
         let read = shapes.iter().map(|shape| {
             let seed = self.seed(shape, None, "").unwrap_or_else(|| quote!(::std::marker::PhantomData));
             quote!(crate::#reading::branch::of(#seed, &value)?)
         });
-        let branches: Vec<_> =
+        let mut branches: Vec<_> =
             variants.iter().zip(read).map(|(variant, value)| quote!(Self::#variant(#value))).collect();
+        if let Some(tag) = union_tag(definition) {
+            branches = tag.values.iter().map(|(_, index)| branches[*index].clone()).collect();
+        }
         let Some((last, others)) = branches.split_last() else { return TokenStream::new() };
         let numbers = (0..others.len()).map(Literal::usize_unsuffixed);
         let value = if others.is_empty() {
@@ -162,12 +191,18 @@ impl Json {
             Kind::Wrapper(shape) => self.form_of(id, shape),
             Kind::Enum(texts) => quote!(#branch::Form::Texts(&[#(#texts),*])),
             Kind::OneOf(branches) => {
-                let forms = branches.iter().map(|(_, shape)| self.form_of(id, shape));
-                quote!(#branch::Form::OneOf(&[#(#forms),*]))
+                let forms: Vec<_> = branches.iter().map(|(_, shape)| self.form_of(id, shape)).collect();
+                if let Some(Tag { property, values }) = union_tag(definition) {
+                    let (texts, forms): (Vec<_>, Vec<_>) = values.iter().map(|(text, at)| (text, &forms[*at])).unzip();
+                    quote!(#branch::Form::Tagged(#property, &[#((#texts, #forms)),*]))
+                } else {
+                    quote!(#branch::Form::OneOf(&[#(#forms),*]))
+                }
             }
             Kind::Struct { fields, rest, is_closed } => {
-                let members = fields.iter().map(|field| {
-                    let (key, is_required, form) = (&field.key, field.is_required, self.form_of(id, &field.shape));
+                let members = fields.iter().enumerate().map(|(part, field)| {
+                    let (key, form) = (&field.key, self.form_of(id, &field.shape));
+                    let is_required = field.is_required && property_default(definition, part).is_none();
                     quote!(#branch::Member { name: #key, is_required: #is_required, form: #form })
                 });
                 let rest = rest.as_ref().map_or_else(|| quote!(#branch::Form::Any), |(_, rest)| self.form_of(id, rest));

@@ -97,6 +97,11 @@ pub(crate) fn required<'de, T: Deserialize<'de>, E: Error>(name: &'static str, f
     found.map_or_else(|| T::deserialize(Absent(name, PhantomData)), Ok)
 }
 
+/// The default of a property, from its JSON text.
+pub(crate) fn default<S: DeserializeSeed<'static>>(seed: S, text: &'static str) -> S::Value {
+    seed.deserialize(&mut serde_json::Deserializer::from_str(text)).expect("the generator has checked the default")
+}
+
 /// An absent property.
 struct Absent<E>(&'static str, PhantomData<E>);
 

@@ -11,7 +11,7 @@ use schema::internal::{CollectMap as _, LogicalType};
 use schema::json::Json;
 use topology::internal::ir::{SchemaId, SchemaKind, Topology};
 use topology::internal::rust::json::{self, Shape};
-use topology::internal::rust::logical_type;
+use topology::internal::rust::{Tag, logical_type, property_default, union_tag};
 
 /// An index into [`Description::definitions`](super::Description::definitions).
 pub type DefinitionId = usize;
@@ -135,6 +135,8 @@ pub(super) struct Types<'t> {
     pub(super) definitions: Vec<Definition<'t>>,
     /// The type of the records of each Avro schema and JSON Schema.
     pub(super) roots: BTreeMap<SchemaId, DefinitionId>,
+    pub(super) json_defaults: BTreeMap<(DefinitionId, usize), Json>,
+    pub(super) tags: BTreeMap<DefinitionId, Tag>,
 }
 
 type AvroIds = BTreeMap<avro::TypeId, DefinitionId>;
@@ -154,7 +156,13 @@ impl<'t> Types<'t> {
             SchemaKind::Json { .. } => Some((id, ids.len() + json.root_id(id)?)),
             SchemaKind::Protobuf { .. } => None,
         });
-        Self { definitions: of_avro.chain(of_json).collect(), roots: roots.collect_map() }
+        let (mut json_defaults, mut tags) = (BTreeMap::new(), BTreeMap::new());
+        for (id, definition) in (ids.len()..).zip(json.definitions()) {
+            let parts = 0..definition.kind.shapes().count();
+            json_defaults.extend(parts.filter_map(|at| Some(((id, at), property_default(definition, at)?.clone()))));
+            tags.extend(union_tag(definition).map(|tag| (id, tag.clone())));
+        }
+        Self { definitions: of_avro.chain(of_json).collect(), roots: roots.collect_map(), json_defaults, tags }
     }
 }
 

@@ -26,7 +26,8 @@ pub(super) fn expression(model: &Model<'_>, shape: &Shape, default: &Json) -> Op
     }))
 }
 
-fn literal(model: &Model<'_>, shape: &Shape, default: &Json) -> Option<String> {
+/// `None` unless the default is simple.
+pub(super) fn literal(model: &Model<'_>, shape: &Shape, default: &Json) -> Option<String> {
     Some(match (shape, &default.kind) {
         (_, JsonKind::Null) => "null".to_owned(),
         (Shape::Nullable(_, inner) | Shape::Only(inner), _) => literal(model, inner, default)?,

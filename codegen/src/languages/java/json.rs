@@ -1,11 +1,13 @@
 //! The calls of `JsonReader` and `JsonWriter` that read and write a shape.
 
 use schema::internal::LogicalType;
+use schema::json::{Json, JsonKind};
 
 use super::avro::variable;
+use super::defaults;
 use super::model::{Model, Record, Shape, Union};
 use super::records::RecordCodec;
-use super::syntax::{lines, list, literal};
+use super::syntax::{lines, list, literal, long_literal};
 use crate::internal::languages::description::Type;
 
 /// No class and no field can have the name of this constant.
@@ -25,7 +27,7 @@ const WRITE: &str = "
 pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) -> RecordCodec {
     let mut reads = Vec::new();
     let mut writes = Vec::new();
-    for ((field, shape), value) in record.fields.iter().zip(values) {
+    for (((field, shape), json), value) in record.fields.iter().zip(&record.defaults).zip(values) {
         let (reader, writer) = match (field.is_required, model.is_nullable(shape)) {
             (true, false) => ("required", "property"),
             (true, true) => ("requiredNullable", "property"),
@@ -34,7 +36,11 @@ pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) 
             (false, true) => ("optionalNullable", "optionalNull"),
         };
         let name = literal(&field.name);
-        reads.push(format!("in.{reader}(node, {name}, {})", decoder(model, shape, 0)));
+        let decoder = decoder(model, shape, 0);
+        reads.push(match json {
+            Some(json) => format!("in.orDefault(node, {name}, {decoder}, () -> {})", default(model, shape, json)),
+            None => format!("in.{reader}(node, {name}, {decoder})"),
+        });
         writes.push(format!("out.{writer}({name}, {value}, {});", encoder(model, shape, 0)));
     }
     if let Some((rest, value)) = record.rest.as_ref().zip(values.last()) {
@@ -50,10 +56,29 @@ pub(super) fn record(model: &Model<'_>, record: &Record<'_>, values: &[String]) 
     }
 }
 
+/// An expression for the default of a property. One that is not simple is decoded from its JSON text.
+pub(super) fn default(model: &Model<'_>, shape: &Shape, json: &Json) -> String {
+    let has_literal = json.kind != JsonKind::Null || model.is_nullable(shape);
+    defaults::literal(model, shape, json).filter(|_| has_literal).unwrap_or_else(|| {
+        let arguments = list([long_literal(&json.to_string()), decoder(model, shape, 0)]);
+        code!("JsonReader.decodeDefault({{arguments}})", arguments)
+    })
+}
+
 pub(super) fn read_union(model: &Model<'_>, name: &str, union: &Union) -> String {
     let branches = union.branches.iter().filter_map(|branch| {
         Some(format!("(in1, node1) -> new {}({})", branch.name, read(model, &branch.encoding.as_ref()?.1, 1)))
     });
+    if let Some(tag) = &union.tag {
+        let branches: Vec<String> = branches.collect();
+        return code!(
+            "return in.<{{name}}>readTagged(node, {{tag}}, List.of({{texts}}), List.of({{branches}}));",
+            name,
+            tag = literal(&tag.property),
+            texts = list(tag.values.iter().map(|(text, _)| literal(text))),
+            branches = list(tag.values.iter().map(|(_, index)| branches[*index].clone())),
+        );
+    }
     code!("return in.readUnion(node, {{name}}.class, List.of({{branches}}));", name, branches = list(branches))
 }
 

@@ -3,7 +3,8 @@
 use schema::Format;
 use schema::avro::{FixedLogical, Logical};
 use schema::internal::LogicalType;
-use topology::internal::rust::NameKey;
+use schema::json::Json;
+use topology::internal::rust::{NameKey, Tag};
 
 use super::names;
 use super::packages::{Claim, Packages, Role};
@@ -53,6 +54,8 @@ pub(super) enum Body<'d> {
 
 pub(super) struct Record<'d> {
     pub(super) fields: Vec<(&'d description::Field<'d>, Shape)>,
+    /// The default of each field.
+    pub(super) defaults: Vec<Option<&'d Json>>,
     /// The values of the additional properties of a JSON object.
     pub(super) rest: Option<Shape>,
     pub(super) is_closed: bool,
@@ -62,6 +65,8 @@ pub(super) struct Union {
     pub(super) branches: Vec<Branch>,
     /// The index of Avro's null branch, which is Java's null.
     pub(super) null: Option<usize>,
+    /// The JSON property that selects the branch.
+    pub(super) tag: Option<Tag>,
 }
 
 /// A record that implements the interface of a union.
@@ -77,7 +82,7 @@ pub(super) struct Model<'d> {
     pub(super) packages: Packages,
     /// The classes of the definitions, in their order, and then those of unions.
     pub(super) classes: Vec<Class<'d>>,
-    definitions: &'d [Definition<'d>],
+    description: &'d Description<'d>,
     /// What identifies each definition in the lock file.
     pub(super) keys: Vec<NameKey>,
 }
@@ -99,7 +104,7 @@ impl<'d> Model<'d> {
             let claim = Claim { key: keys[id].clone(), wanted: classes[id].name.clone(), role: Role::Plain };
             classes[id].name = packages.claim(&classes[id].package, claim);
         }
-        let mut model = Self { packages, classes, definitions, keys };
+        let mut model = Self { packages, classes, description, keys };
         for id in 0..definitions.len() {
             model.classes[id].body = model.body(id);
         }
@@ -120,12 +125,14 @@ impl<'d> Model<'d> {
     }
 
     fn body(&mut self, id: usize) -> Body<'d> {
-        let (definitions, name) = (self.definitions, self.classes[id].name.clone());
-        match &definitions[id].kind {
+        let (description, name) = (self.description, self.classes[id].name.clone());
+        match &description.definitions[id].kind {
             Kind::Record { fields, rest, is_closed } => {
+                let defaults = (0..fields.len()).map(|index| description.default(id, index)).collect();
                 let mut shape = |of, part: &str| self.shape(of, id, &format!("{name}{}", names::capitalized(part)));
                 let fields = fields.iter().map(|field| (field, shape(&field.value, &field.name))).collect();
-                Body::Record(Record { fields, rest: rest.as_ref().map(|of| shape(of, "value")), is_closed: *is_closed })
+                let rest = rest.as_ref().map(|of| shape(of, "value"));
+                Body::Record(Record { fields, defaults, rest, is_closed: *is_closed })
             }
             Kind::Enum { symbols, .. } => Body::Enum(symbols),
             Kind::Fixed { size, logical: None } => Body::Fixed(*size),
@@ -136,14 +143,15 @@ impl<'d> Model<'d> {
             Kind::Alias(of) => Body::Alias(self.shape(of, id, &name)),
             Kind::OneOf(branches) => {
                 let branches = branches.iter().enumerate().map(|(index, (label, of))| (index, names::class(label), of));
-                Body::Union(Union { branches: self.branches(branches, id, &name), null: None })
+                let tag = description.tags.get(&id).cloned();
+                Body::Union(Union { branches: self.branches(branches, id, &name), null: None, tag })
             }
         }
     }
 
     /// The form of a definition's values. An Avro root without a name has no class, unless it is a sealed interface.
     pub(super) fn named(&self, id: usize) -> Shape {
-        let definition = &self.definitions[id];
+        let definition = &self.description.definitions[id];
         match (&definition.kind, &self.classes[id].body) {
             (Kind::Fixed { size, logical: Some(logical) }, _) => Shape::Fixed(*size, *logical),
             (_, Body::Alias(root)) if definition.format == Format::Avro => root.clone(),
@@ -181,7 +189,7 @@ impl<'d> Model<'d> {
         let others = types.iter().enumerate().filter(|(_, of)| **of != Type::Null);
         let labelled: Vec<_> = others.map(|(index, of)| (index, self.label(of), of)).collect();
         let branches = self.branches(labelled.into_iter(), owner, name);
-        Body::Union(Union { branches, null: types.iter().position(|of| *of == Type::Null) })
+        Body::Union(Union { branches, null: types.iter().position(|of| *of == Type::Null), tag: None })
     }
 
     fn branches<'t>(

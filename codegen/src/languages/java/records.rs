@@ -99,12 +99,13 @@ fn components(model: &Model<'_>, record: &Record<'_>, reserved: &BTreeSet<String
     written.extend(record.rest.as_ref().map(|_| "additional_properties"));
     let mut names = allocate(&written, names::member, reserved).into_iter();
     let mut components = Vec::new();
-    for ((field, shape), name) in record.fields.iter().zip(&mut names) {
+    for (((field, shape), default), name) in record.fields.iter().zip(&record.defaults).zip(&mut names) {
         let is_nullable = model.is_nullable(shape);
         let boxed = model.boxed(shape);
         let (java, boxed, initial) = if field.is_required {
-            let initial = match field.default {
-                Some(default) => defaults::expression(model, shape, default),
+            let initial = match default {
+                Some(default) if field.default.is_some() => defaults::expression(model, shape, default),
+                Some(default) => Some(json::default(model, shape, default)),
                 None => is_nullable.then(|| "null".to_owned()),
             };
             (model.java(shape), boxed, initial)

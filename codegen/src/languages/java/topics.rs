@@ -142,7 +142,7 @@ impl<'d> Topics<'d> {
         self.choices.push(code!(CHOICE, java, name, alternatives = list(alternatives)));
         let format = format!("{}.oneOf_{name}()", reference(&model.packages.root, "Schemas"));
         let doc = code!("One of the schemas of the topic {@code {{topic}}}.", topic = topic.name);
-        let body = Body::Union(Union { branches, null: None });
+        let body = Body::Union(Union { branches, null: None, tag: None });
         model.classes.push(Class { package, name, doc, format: None, body });
         Side { java, format }
     }

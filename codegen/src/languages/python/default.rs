@@ -1,4 +1,4 @@
-//! The default of an Avro field as a Python expression. Schema resolution uses it too.
+//! The default of a field as a Python expression. The run-time code uses it too, for a record that lacks the field.
 
 use schema::avro::{FixedLogical, Logical};
 use schema::json::{Json, JsonKind};
@@ -17,6 +17,8 @@ pub(super) fn of(scope: Scope<'_>, value: &Type, json: &Json) -> Option<String> 
     let is_literal = !expression.ends_with([')', ']', '}']);
     let factory = match expression.as_str() {
         _ if is_literal => return Some(expression),
+        // mypy would infer a narrower type than `JsonValue` for the items.
+        other if *value == Type::Any => format!("lambda: _typing.cast(_typing.Any, {other})"),
         "[]" => built_in("list", scope.members),
         "{}" => built_in("dict", scope.members),
         other => format!("lambda: {other}"),
@@ -26,20 +28,25 @@ pub(super) fn of(scope: Scope<'_>, value: &Type, json: &Json) -> Option<String> 
 
 /// `None` if the JSON is not a value of the type. `tag` is the class of the value, if it is a tagged branch.
 fn expression(scope: Scope<'_>, value: &Type, json: &Json, tag: Option<&str>) -> Option<String> {
+    let item = if let Type::List(item) | Type::Map(item) = value { &**item } else { value };
     let plain = match (value, &json.kind) {
-        (Type::Null, JsonKind::Null) => "None".to_owned(),
-        (Type::Boolean, JsonKind::Bool(truth)) => if *truth { "True" } else { "False" }.to_owned(),
+        (Type::Null | Type::Any, JsonKind::Null) => "None".to_owned(),
+        (Type::UnsignedLong | Type::Any, JsonKind::Number(number)) if number.parse::<u64>().is_ok() => {
+            number.to_string()
+        }
+        (Type::Any, JsonKind::Number(number)) if number.parse::<i64>().is_ok() => number.to_string(),
+        (Type::Boolean | Type::Any, JsonKind::Bool(truth)) => if *truth { "True" } else { "False" }.to_owned(),
         (Type::Int, JsonKind::Number(number)) => number.parse::<i32>().ok()?.to_string(),
         (Type::Long, JsonKind::Number(number)) => number.parse::<i64>().ok()?.to_string(),
         (Type::Float, JsonKind::Number(number)) => float(number.parse::<f32>().ok()?.into(), "float"),
-        (Type::Double, JsonKind::Number(number)) => float(number.parse().ok()?, "float"),
-        (Type::String, JsonKind::String(text)) => string(text),
+        (Type::Double | Type::Any, JsonKind::Number(number)) => float(number.parse().ok()?, "float"),
+        (Type::String | Type::Any, JsonKind::String(text)) => string(text),
         (Type::Bytes, JsonKind::String(text)) => bytes(&code_points(text)?),
-        (Type::List(item), JsonKind::Array(items)) => {
+        (Type::List(_) | Type::Any, JsonKind::Array(items)) => {
             let items = items.iter().map(|json| expression(scope, item, json, None));
             format!("[{}]", items.collect::<Option<Vec<_>>>()?.join(", "))
         }
-        (Type::Map(item), JsonKind::Object(members)) => {
+        (Type::Map(_) | Type::Any, JsonKind::Object(members)) => {
             let entries = members.iter().map(|member| {
                 Some(format!("{}: {}", string(&member.key), expression(scope, item, &member.value, None)?))
             });
@@ -77,15 +84,17 @@ fn named(scope: Scope<'_>, id: DefinitionId, json: &Json, tag: Option<&str>) -> 
         }
         (Kind::Record { fields, .. }, JsonKind::Object(_)) => {
             let mut arguments = Vec::new();
-            for (field, attribute) in fields.iter().zip(attributes(fields, false)) {
+            for (index, (field, attribute)) in fields.iter().zip(attributes(fields, false)).enumerate() {
                 if let Some(json) = json.get(&field.name) {
                     arguments.push(format!("{attribute}={}", expression(scope, &field.value, json, None)?));
-                } else if field.default.is_none() {
+                } else if field.is_required && scope.names.description.default(id, index).is_none() {
                     return None;
                 }
             }
             Some(format!("{class}({})", arguments.join(", ")))
         }
+        (Kind::OneOf(branches), _) => branches.iter().find_map(|(_, branch)| expression(scope, branch, json, None)),
+        (Kind::Alias(Type::Any), _) => expression(scope, &Type::Any, json, None),
         _ => None,
     }
 }

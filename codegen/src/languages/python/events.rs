@@ -76,7 +76,7 @@ fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>, keys: &BTreeS
     let (decorator, bases, body) = match &definition.kind {
         Kind::Record { fields, rest, .. } => {
             let hash = if keys.contains(&id) { HASH } else { "" };
-            let body = record(names, fields, rest.as_ref()) + hash;
+            let body = record(names, id, fields, rest.as_ref()) + hash;
             ("@_dataclasses.dataclass(kw_only=True, slots=True)", String::new(), body.trim_start().to_owned())
         }
         Kind::Enum { symbols, .. } => {
@@ -100,14 +100,14 @@ fn item(names: &Names<'_>, id: usize, definition: &Definition<'_>, keys: &BTreeS
     fill!(template, decorator, class, bases, doc, body)
 }
 
-fn record(names: &Names<'_>, fields: &[Field<'_>], rest: Option<&Type>) -> String {
+fn record(names: &Names<'_>, id: DefinitionId, fields: &[Field<'_>], rest: Option<&Type>) -> String {
     let members = attributes(fields, rest.is_some());
     let scope = Scope { names, members: &members };
     let mut body = String::new();
-    for (field, attribute) in fields.iter().zip(&members) {
+    for (index, (field, attribute)) in fields.iter().zip(&members).enumerate() {
         let mut alternatives = scope.alternatives(&field.value);
         let default = if field.is_required {
-            field.default.and_then(|json| default::of(scope, &field.value, json))
+            names.description.default(id, index).and_then(|json| default::of(scope, &field.value, json))
         } else if scope.is_nullable(&field.value) {
             alternatives.push("_runtime.Absent".to_owned());
             Some("_runtime.ABSENT".to_owned())

@@ -194,11 +194,19 @@ fn shapes(names: &Names<'_>) -> String {
                 let mut arguments = vec![format!("events.{class}"), list("{", &properties.collect::<Vec<_>>(), "}", 1)];
                 arguments.extend(rest.iter().map(|rest| part(fields.len(), rest)));
                 arguments.extend(is_closed.then(|| "is_closed=True".to_owned()));
+                let defaults = fields.iter().enumerate().filter(|(at, _)| names.description.default(id, *at).is_some());
+                let defaults: Vec<String> = defaults.map(|(_, field)| string(&field.name)).collect();
+                arguments.extend((!defaults.is_empty()).then(|| list("defaults=[", &defaults, "]", 1)));
                 list(&format!("{target}_json.Object("), &arguments, ")", 0)
             }
             Kind::OneOf(branches) => {
                 let branches: Vec<String> = branches.iter().map(|(_, branch)| shape(names, branch, None)).collect();
-                list(&format!("{target}_json.OneOf("), &branches, ")", 0)
+                let Some(tag) = names.description.tags.get(&id) else {
+                    return list(&format!("{target}_json.OneOf("), &branches, ")", 0);
+                };
+                let entries = tag.values.iter().map(|(text, index)| format!("{}: {}", string(text), branches[*index]));
+                let arguments = [string(&tag.property), list("{", &entries.collect::<Vec<_>>(), "}", 1)];
+                list(&format!("{target}_json.Tagged("), &arguments, ")", 0)
             }
             Kind::Alias(inner) => target + &part(0, inner),
             Kind::Enum { .. } | Kind::Fixed { .. } => format!("{target}_json.enum_of(events.{class})"),

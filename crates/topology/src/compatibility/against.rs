@@ -77,6 +77,7 @@ pub fn compare(
     let intact = |findings: Vec<Diagnostic>| findings.into_iter().filter(|finding| !new.damage.affects(finding));
     found.extend(intact(removed(new, &Declared::of(new), &Declared::of(old))));
     found.extend(super::formats::changes(new, old));
+    found.extend(intact(super::branch_names::changes(new, old)));
     found.extend(super::topics::changes(new, old));
     found.extend(intact(left_behind(new, old)));
     found.extend(intact(state_changes(new, old)));

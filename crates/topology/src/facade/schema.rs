@@ -35,7 +35,7 @@ view! {
         pub doc: Option<String>,
     }
     converted {}
-    retained { owner, subject, references }
+    retained { owner, subject, references, json_typing }
 }
 
 named!(Schema in schemas);

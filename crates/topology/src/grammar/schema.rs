@@ -5,7 +5,7 @@ use schema::compatibility::{Level, Policy};
 
 use super::environment::ONLY_IN;
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
-use crate::internal::ir::{Mode, ProtobufForm, RuleKind, RuleMode};
+use crate::internal::ir::{JsonTypeStyle, Mode, ProtobufForm, RuleKind, RuleMode};
 
 const COMPATIBILITY: Key =
     key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's.");
@@ -104,6 +104,12 @@ pub(crate) const SCHEMA_DEFAULTS: Shape = Shape {
             word::<ProtobufForm>(),
             "Whether Protobuf files are registered as a serializer would, or as written. Default: `compiled`, or `source` in \
              version 1.",
+        ),
+        key(
+            "json_types",
+            word::<JsonTypeStyle>(),
+            "Whether the generated types of JSON Schemas follow their defaults and tags. Default: `annotated`, or \
+             `structural` in version 1.",
         ),
         key(
             "global_compatibility",

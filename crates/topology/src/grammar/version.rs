@@ -43,6 +43,7 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     INHERIT_HEADERS,
     UNKNOWN_FIELDS,
     PROTOBUF_FORM,
+    JSON_TYPES,
     REMOVED_ACCESS,
     NEWER_VERSIONS,
     ON_PROBLEM,
@@ -85,6 +86,14 @@ pub(crate) const PROTOBUF_FORM: ChangedDefault = ChangedDefault {
     old: "source",
     new: "compiled",
     affects: has_protobuf,
+};
+
+pub(crate) const JSON_TYPES: ChangedDefault = ChangedDefault {
+    path: &["defaults", "schemas", "json_types"],
+    since: ManifestVersion(2),
+    old: "structural",
+    new: "annotated",
+    affects: |topology| topology.schemas.iter().any(|schema| schema.format() == Format::Json),
 };
 
 pub(crate) const REMOVED_ACCESS: ChangedDefault = ChangedDefault {

@@ -6,8 +6,8 @@ use schema::compatibility::{Level, Policy};
 use crate::diagnostic::Severity;
 use crate::internal::ir::{
     Action, Assignor, Compression, Coordination, Database, DatabaseKind, Emit, Guarantee, InternalKind, JoinKind,
-    Language, Lateness, LintLevel, Medium, Mode, NewerVersions, OnProblem, Partitioner, ProtobufForm, RemovedAccess,
-    Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
+    JsonTypeStyle, Language, Lateness, LintLevel, Medium, Mode, NewerVersions, OnProblem, Partitioner, ProtobufForm,
+    RemovedAccess, Required, RuleKind, RuleMode, SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start,
     SubjectNameStrategy, TaintEffect, TestPartitions, Then, UnknownFields,
 };
 use crate::kafka::acl::{Operation, Pattern, Resource};
@@ -123,6 +123,11 @@ impl Word for Assignor {
 impl Word for UnknownFields {
     const NOUN: &'static str = "a treatment of unknown fields";
     const WORDS: &'static [(&'static str, Self)] = &[("keep", Self::Keep), ("drop", Self::Drop)];
+}
+
+impl Word for JsonTypeStyle {
+    const NOUN: &'static str = "a style of JSON types";
+    const WORDS: &'static [(&'static str, Self)] = &[("annotated", Self::Annotated), ("structural", Self::Structural)];
 }
 
 impl Word for ProtobufForm {

@@ -41,6 +41,8 @@ pub struct Schema {
     pub(crate) subject: Option<DeclaredSubject>,
     /// The schema that each entry of `references` names. Its file does not identify it, because schemas can share one.
     pub(crate) references: BTreeMap<String, Spanned<SchemaName>>,
+    /// How its types are generated, if it is a JSON Schema.
+    pub(crate) json_typing: super::JsonTyping,
 }
 
 /// The format of a schema, with its record type.

@@ -9,11 +9,11 @@ use crate::grammar::schema::SCHEMA_DEFAULTS;
 use crate::grammar::service::SERVICE_DEFAULTS;
 use crate::grammar::topic::APPLY_DEFAULTS;
 use crate::grammar::version::{
-    COMPRESSION, ChangedDefault, INHERIT_HEADERS, ManifestVersion, NEWER_VERSIONS, ON_PROBLEM, PROTOBUF_FORM,
-    REMOVED_ACCESS, UNKNOWN_FIELDS,
+    COMPRESSION, ChangedDefault, INHERIT_HEADERS, JSON_TYPES, ManifestVersion, NEWER_VERSIONS, ON_PROBLEM,
+    PROTOBUF_FORM, REMOVED_ACCESS, UNKNOWN_FIELDS,
 };
 use crate::grammar::word::{Word, value_of};
-use crate::internal::ir::{ApplyDefaults, InheritedHeaders, ProtobufForm, ServiceDefaults};
+use crate::internal::ir::{ApplyDefaults, InheritedHeaders, JsonTypeStyle, ProtobufForm, ServiceDefaults};
 use crate::syntax::Kind;
 
 pub(super) fn services(
@@ -34,16 +34,17 @@ pub(super) fn services(
     }
 }
 
-/// The form of Protobuf files, and the global compatibility level.
+/// The form of Protobuf files, the style of JSON types, and the global compatibility level.
 pub(super) fn schemas(
     defaults: Option<&Fields<'_>>,
     version: ManifestVersion,
     findings: &mut Findings,
-) -> (ProtobufForm, Option<Level>) {
+) -> (ProtobufForm, JsonTypeStyle, Option<Level>) {
     let field = defaults.and_then(|defaults| defaults.get("schemas"));
     let fields = field.and_then(|field| Fields::read(&SCHEMA_DEFAULTS, None, field.key, field.value, findings));
     let level = fields.as_ref().and_then(|fields| fields.get("global_compatibility")?.word(findings));
-    (word(fields.as_ref(), &PROTOBUF_FORM, version, findings), level.map(|level| level.value))
+    let json_types = word(fields.as_ref(), &JSON_TYPES, version, findings);
+    (word(fields.as_ref(), &PROTOBUF_FORM, version, findings), json_types, level.map(|level| level.value))
 }
 
 pub(super) fn apply(defaults: Option<&Fields<'_>>, version: ManifestVersion, findings: &mut Findings) -> ApplyDefaults {

@@ -4,24 +4,33 @@
 //! are not checked. Unknown properties are ignored on read, so that a reader tolerates additions in later versions.
 //!
 //! * `read`: converts schemas to shapes, each definition once.
+//! * `object`: the parts of an object's schema.
 //! * `logical`: the logical types of their strings and integers.
+//! * `tag`: the property that selects and names the branches of a union.
+//! * `default`: the defaults of properties.
 
 mod read;
+mod object;
 pub(crate) mod logical;
+pub(crate) mod tag;
+pub(crate) mod default;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use schema::internal::{CollectMap as _, LogicalType};
+use schema::json::Json;
 use schema::{Document, Format};
 
 use super::ident::{allocate, snake_case, type_name, upper_camel_case};
 use super::locked::{NameScope, file_at};
 use crate::internal::ir::name_lock::NameKey;
-use crate::internal::ir::{Schema, SchemaId, Topology};
+use crate::internal::ir::{JsonTypeStyle, JsonTyping, Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
 use logical::Misuse;
 use read::Reader;
+use tag::Tag;
 
 /// The reason why a set of branches cannot become an enum.
 const AMBIGUOUS: &str = "its branches cannot be distinguished by their properties";
@@ -70,9 +79,15 @@ pub struct Definition {
     /// Its kind.
     pub kind: Kind,
     /// Its location in the schema.
-    location: Option<Location>,
+    pub(crate) location: Option<Location>,
     /// The logical type within each of [`Kind::shapes`]. The branches of a union have none.
     logical: Vec<Option<LogicalType>>,
+    /// Whether it follows the defaults and tags of its schema.
+    is_annotated: bool,
+    /// The defaults of its properties, by their indexes.
+    defaults: BTreeMap<usize, Json>,
+    /// The property that selects its branches.
+    tag: Option<Tag>,
 }
 
 impl Definition {
@@ -139,7 +154,7 @@ pub struct Field {
     pub location: Option<Location>,
     /// Its type when it is present.
     pub shape: Shape,
-    /// Whether it is required.
+    /// Whether every value of the type has it: it is required, or has a default.
     pub is_required: bool,
 }
 
@@ -163,7 +178,7 @@ pub struct JsonTypes {
 
 /// The properties of a schema's records; `None` if they are not objects with named properties.
 pub fn fields(schema: &Schema, document: &schema::json_schema::Document) -> Option<Vec<Field>> {
-    Some(logical::typed_fields(schema, document)?.into_iter().map(|(field, _)| field).collect())
+    Some(logical::typed_fields(schema, document)?.into_iter().map(|(field, ..)| field).collect())
 }
 
 /// The types of one schema, without their final names, and the index of the type of its records.
@@ -173,7 +188,27 @@ fn definitions_of(schema: &Schema, document: &schema::json_schema::Document) -> 
     let modules = schema.document_files.iter().enumerate().map(|(number, file)| (*file, number.to_string()));
     let mut reader = Reader::new(modules.collect_map());
     let root = reader.root(schema, document);
+    default::apply(&mut reader.definitions);
     (reader.definitions, root)
+}
+
+/// Gives this style to the types of all schemas, except those that occur in the schemas of `keys`.
+pub(crate) fn assign_style(schemas: &mut [Schema], style: JsonTypeStyle, keys: &BTreeSet<SchemaId>) {
+    if style == JsonTypeStyle::Structural {
+        return;
+    }
+    let mut key_types = BTreeSet::new();
+    for id in keys {
+        let schema = &mut schemas[id.index()];
+        schema.json_typing = JsonTyping::default();
+        if let Document::Json(document) = &*schema.document {
+            key_types.extend(definitions_of(schema, document).0.iter().filter_map(|definition| definition.location));
+        }
+    }
+    let typing = JsonTyping { style, key_types: Arc::new(key_types) };
+    for schema in schemas {
+        schema.json_typing = typing.clone();
+    }
 }
 
 impl Topology {
@@ -194,6 +229,7 @@ impl JsonTypes {
             let root = *by_file.entry(schema.source).or_insert_with(|| reader.root(schema, document));
             roots.insert(id, root);
         }
+        default::apply(&mut reader.definitions);
         let mut types =
             Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks, misuses: reader.misuses };
         types.replace_ambiguous_enums();
@@ -280,6 +316,7 @@ impl JsonTypes {
                 .any(|(at, (_, later))| branches[..at].iter().any(|(_, earlier)| self.takes_from(earlier, later)))
         };
         let ambiguous: Vec<DefinitionId> = (0..self.definitions.len())
+            .filter(|id| self.definitions[*id].tag.is_none())
             .filter(|id| matches!(&self.definitions[*id].kind, Kind::OneOf(branches) if is_ambiguous(branches)))
             .collect();
         for id in ambiguous {
@@ -313,10 +350,11 @@ impl JsonTypes {
     }
 
     fn definition_takes_from(&self, earlier: DefinitionId, later: DefinitionId) -> bool {
+        let defaults = &self.definitions[earlier].defaults;
         match (&self.definitions[earlier].kind, &self.definitions[later].kind) {
             (Kind::Struct { fields: earlier, .. }, Kind::Struct { fields: later, .. }) => {
-                let mut needed = earlier.iter().filter(|field| field.is_required);
-                needed.all(|field| {
+                let is_needed = |(part, field): &(usize, &Field)| field.is_required && !defaults.contains_key(part);
+                earlier.iter().enumerate().filter(is_needed).all(|(_, field)| {
                     let same = later.iter().find(|other| other.key == field.key);
                     same.is_some_and(|other| !self.are_disjoint(&field.shape, &other.shape))
                 })

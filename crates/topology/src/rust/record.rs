@@ -115,7 +115,7 @@ fn of_message(schema: &Schema, document: &protobuf::Document, field: &FieldDescr
     }
 }
 
-fn of_object((field, logical): (json::Field, Option<LogicalType>)) -> RecordField {
+fn of_object((field, logical, has_default): (json::Field, Option<LogicalType>, bool)) -> RecordField {
     let rust_type = of_shape(&field.shape, logical);
     let rust_type = match rust_type {
         Some(rust_type @ RustType::Option(..)) => Some(rust_type),
@@ -125,8 +125,8 @@ fn of_object((field, logical): (json::Field, Option<LogicalType>)) -> RecordFiel
     RecordField {
         name: field.key,
         location: field.location,
-        is_required: field.is_required,
-        has_default: false,
+        is_required: field.is_required && !has_default,
+        has_default,
         is_nullable: matches!(rust_type, Some(RustType::Option(..))),
         one_of: None,
         rust_type,

@@ -188,18 +188,26 @@ class Named(Shape):
 class Object(Shape):
     """A dataclass with one attribute for each property, in their order, and a last one for `rest`.
 
-    The default of an attribute stands for an absent property, and one without a default is required.
+    The default of an attribute stands for an absent property, and one without a default is required. But for the
+    properties in `defaults`, it is the schema's default, which is written like any other value.
     """
 
     def __init__(
-        self, cls: Any, properties: Mapping[str, Shape], rest: Shape | None = None, *, is_closed: bool = False
+        self,
+        cls: Any,
+        properties: Mapping[str, Shape],
+        rest: Shape | None = None,
+        *,
+        is_closed: bool = False,
+        defaults: Sequence[str] = (),
     ) -> None:
         attributes = dataclasses.fields(cls)
         self._cls, self._names, self._is_closed = cls, properties.keys(), is_closed
         self._members = [
-            (name, shape, it.name, it.default)
+            (name, shape, it.name, dataclasses.MISSING if name in defaults else it.default)
             for (name, shape), it in zip(properties.items(), attributes, strict=False)
         ]
+        self._defaults = {name: it for name, it in zip(properties, attributes, strict=False) if name in defaults}
         self._rest = None if rest is None else (attributes[-1].name, Map(rest))
 
     def read(self, plain: Any, choice: Choice | None) -> Any:
@@ -208,7 +216,9 @@ class Object(Shape):
         record = object.__new__(self._cls)
         for name, shape, attribute, default in self._members:
             value = plain.get(name, ABSENT)
-            if value is ABSENT and default is dataclasses.MISSING:
+            if value is ABSENT and name in self._defaults:
+                value = _default(self._defaults[name])
+            elif value is ABSENT and default is dataclasses.MISSING:
                 if is_strict or not shape.is_nullable:
                     raise ValueError(f"the property `{name}` is missing")
                 value = None
@@ -218,7 +228,9 @@ class Object(Shape):
                 try:
                     value = shape.read(value, choice)
                 except (TypeError, ValueError) as error:
-                    raise located(error, name) from None
+                    if value is not None or is_strict or name not in self._defaults:
+                        raise located(error, name) from None
+                    value = _default(self._defaults[name])
             setattr(record, attribute, value)
         if is_strict and self._is_closed and plain.keys() - self._names:
             raise ValueError("it has additional properties")
@@ -249,6 +261,10 @@ class Object(Shape):
                 raise ValueError(f"`{self._rest[0]}` has the declared property `{min(declared)}`")
             plain |= others
         return plain
+
+
+def _default(field: "dataclasses.Field[Any]") -> Any:
+    return field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
 
 
 class OneOf(Shape):
@@ -286,6 +302,21 @@ class OneOf(Shape):
                 errors.append(error)
         # A `ValueError` comes from the branch that has the value's class.
         raise next((it for it in errors if isinstance(it, ValueError)), mistyped("a branch of the union", value))
+
+
+class Tagged(OneOf):
+    """The branch that the value of the property `tag` selects."""
+
+    def __init__(self, tag: str, branches: Mapping[str, Shape]) -> None:
+        super().__init__(*branches.values())
+        self._tag, self._by_text = tag, branches
+
+    def read(self, plain: Any, choice: Choice | None) -> Any:
+        text = _dict(plain).get(self._tag)
+        if isinstance(text, str) and text in self._by_text:
+            return self._by_text[text].read(plain, choice)
+        found, expected = f"`{text[:60]}`" if isinstance(text, str) else "missing", "`, `".join(self._by_text)
+        raise ValueError(f"the tag `{self._tag}` is {found}, but must be one of `{expected}`")
 
 
 def _refuse_constant(name: str) -> Any:

@@ -13,7 +13,7 @@ use super::draft::{Draft, unknown_type};
 use super::references::Texts;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
-use crate::internal::ir::{Reference, Schema, SchemaKind};
+use crate::internal::ir::{JsonTyping, Reference, Schema, SchemaKind};
 use crate::name::SchemaName;
 use crate::source::{FileId, Location, Spanned};
 
@@ -66,6 +66,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         owner: draft.owner,
         subject: draft.subject,
         references: references.collect_map(),
+        json_typing: JsonTyping::default(),
     })
 }
 

@@ -47,11 +47,12 @@ pub fn logical_types(schema: &Schema) -> Vec<(String, LogicalType)> {
     found
 }
 
-/// As [`fields`](super::fields), with the logical type of each.
-pub(crate) fn typed_fields(schema: &Schema, document: &Document) -> Option<Vec<(Field, Option<LogicalType>)>> {
+/// As [`fields`](super::fields), with the logical type of each, and whether it has a default.
+pub(crate) fn typed_fields(schema: &Schema, document: &Document) -> Option<Vec<(Field, Option<LogicalType>, bool)>> {
     let (mut definitions, root) = definitions_of(schema, document);
-    let Definition { kind: Kind::Struct { fields, .. }, logical, .. } = definitions.swap_remove(root) else {
+    let Definition { kind: Kind::Struct { fields, .. }, logical, defaults, .. } = definitions.swap_remove(root) else {
         return None;
     };
-    Some(fields.into_iter().zip(logical).collect())
+    let typed = fields.into_iter().zip(logical).enumerate();
+    Some(typed.map(|(part, (field, logical))| (field, logical, defaults.contains_key(&part))).collect())
 }

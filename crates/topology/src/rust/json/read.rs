@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::ident::{allocate, snake_case};
+use super::object::{self, collect_objects, has_members, members};
+use super::tag::{self, Tag};
 use super::{Definition, DefinitionId, Fallback, Field, Kind, Misuse, Shape};
 use crate::internal::ir::Schema;
 use crate::source::FileId;
 use schema::internal::{LogicalType, LogicalTypeError};
-use schema::json::{Json, JsonKind, Member};
+use schema::json::{Json, JsonKind};
 use schema::json_schema::{Document, Node};
 
 /// The nesting limit of the recursive reader. Deeper schemas become arbitrary JSON.
-const MAX_DEPTH: usize = 128;
+pub(super) const MAX_DEPTH: usize = 128;
 
 /// The nesting limit for unnamed types, because the compiler has a recursion limit too.
 const MAX_UNNAMED_DEPTH: usize = 24;
@@ -59,6 +61,10 @@ impl<'a> At<'a> {
 
     fn text(self, keyword: &str) -> Option<&'a str> {
         self.node.get(keyword)?.as_str()
+    }
+
+    fn is_annotated(self) -> bool {
+        self.schema.json_typing.is_annotated(self.schema.location(self.node.place()))
     }
 
     /// The name for a derived type: the schema's title, or else a name from its position.
@@ -117,6 +123,9 @@ impl Reader {
             kind,
             location,
             logical: Vec::new(),
+            is_annotated: at.is_annotated(),
+            defaults: BTreeMap::new(),
+            tag: None,
         });
         self.definitions.len() - 1
     }
@@ -179,6 +188,12 @@ impl Reader {
         match LogicalType::of(at.node) {
             Ok(logical) => self.logical = logical,
             Err(error) => self.report(at, error),
+        }
+        if at.is_annotated()
+            && object::extends_reference(at.node)
+            && let Some(parts) = object::parts(at.node)
+        {
+            return self.object(at, &parts);
         }
         if let Some(reference) = at.node.reference() {
             let Some(node) = at.node.resolve(reference) else { return Shape::Any("its reference does not resolve") };
@@ -270,8 +285,13 @@ impl Reader {
 
     fn named_branches(&mut self, at: At<'_>, branches: &[&Json]) -> Vec<(String, Shape)> {
         let mut named: Vec<(String, Shape)> = Vec::new();
+        let id = self.definitions.len() - 1;
+        let (property, values) = at.is_annotated().then(|| tag::find(at.node, branches)).flatten().unzip();
+        let (mut values, mut selected) = (values.into_iter().flatten(), Vec::new());
         for branch in branches {
-            let wanted = format!("{}{}", at.name(), named.len() + 1);
+            let values = values.next().unwrap_or_default();
+            let label = values.first().copied().or_else(|| tag::external(branch).filter(|_| at.is_annotated()));
+            let wanted = at.name().to_owned() + &label.map_or((named.len() + 1).to_string(), |it| format!(" {it}"));
             let shape = self.shape(At { wanted: &wanted, unnamed: 0, ..at.inner(branch, at.wanted) });
             if self.logical.take().is_some() {
                 let message = "a branch of a union cannot have a logical type".to_owned();
@@ -279,10 +299,13 @@ impl Reader {
                     "make the value a property of an object, or remove all other branches except `null`".to_owned();
                 self.report(at, LogicalTypeError { place: at.node.place_of(branch), message, help });
             }
-            if named.iter().all(|(_, other)| *other != shape) {
-                named.push((self.describe(&shape), shape));
+            let index = named.iter().position(|(_, other)| *other == shape).unwrap_or(named.len());
+            selected.extend(values.iter().map(|value| ((*value).to_owned(), index)));
+            if index == named.len() {
+                named.push((label.map_or_else(|| self.describe(&shape), str::to_owned), shape));
             }
         }
+        self.definitions[id].tag = property.map(|property| Tag { property: property.to_owned(), values: selected });
         named
     }
 
@@ -395,6 +418,11 @@ impl Reader {
                     let node = part.child(&member.value);
                     let wanted = format!("{} {}", at.name(), member.key);
                     let inner = At { schema: at.schema, node, wanted: &wanted, depth: at.depth + 1, unnamed: 0 };
+                    let default = node.get("default").or_else(|| node.resolve(node.reference()?)?.get("default"));
+                    if let Some(default) = default.filter(|_| at.is_annotated()) {
+                        reader.definitions[id].defaults.insert(fields.len(), default.clone());
+                    }
+                    let next = reader.definitions.len();
                     fields.push(Field {
                         key: member.key.to_string(),
                         ident: String::new(),
@@ -404,6 +432,11 @@ impl Reader {
                         shape: reader.shape(inner),
                     });
                     reader.definitions[id].logical.push(reader.logical.take());
+                    // Pydantic gives the tags of all branches the same title, so their types would be numbered.
+                    let is_constant = node.get("const").is_some() && node.reference().is_none();
+                    if let Some(new) = reader.definitions.get_mut(next).filter(|new| is_constant && new.is_annotated) {
+                        new.wanted = wanted;
+                    }
                 }
             }
             let rest = match parts {
@@ -424,10 +457,6 @@ impl Reader {
     }
 }
 
-fn has_members(node: Node<'_>) -> bool {
-    node.get("properties").and_then(members).is_some_and(|members| !members.is_empty())
-}
-
 fn is_false(node: Node<'_>, keyword: &str) -> bool {
     node.get(keyword).is_some_and(|json| json.kind == JsonKind::Bool(false))
 }
@@ -439,28 +468,4 @@ fn is_unsigned(node: Node<'_>) -> bool {
 
 fn optional(shape: Shape) -> Shape {
     if let Shape::Option(_) = shape { shape } else { Shape::Option(Box::new(shape)) }
-}
-
-/// Collects the objects that a schema combines with `allOf`. Returns `false` if any part is not a plain object.
-fn collect_objects<'a>(node: Node<'a>, found: &mut Vec<Node<'a>>, depth: usize) -> bool {
-    if depth > MAX_DEPTH {
-        return false;
-    }
-    if let Some(reference) = node.reference() {
-        return node.resolve(reference).is_some_and(|target| collect_objects(target, found, depth + 1));
-    }
-    let is_object = node.get("type").is_none_or(|json| json.as_str() == Some("object"));
-    if !is_object || ["oneOf", "anyOf", "enum", "const"].iter().any(|keyword| node.get(keyword).is_some()) {
-        return false;
-    }
-    found.push(node);
-    let parts = node.get("allOf").and_then(Json::as_array).unwrap_or_default();
-    parts.iter().all(|part| collect_objects(node.child(part), found, depth + 1))
-}
-
-fn members(json: &Json) -> Option<&[Member]> {
-    match &json.kind {
-        JsonKind::Object(members) => Some(members),
-        _ => None,
-    }
 }

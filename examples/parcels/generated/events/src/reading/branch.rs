@@ -37,6 +37,8 @@ pub(crate) enum Form {
     Object(&'static [Member], Option<&'static Form>),
     /// A union of forms.
     OneOf(&'static [Form]),
+    /// A union whose branch this property selects, with the form for each of its values.
+    Tagged(&'static str, &'static [(&'static str, Form)]),
     /// The form of a named type.
     Of(fn() -> &'static Form),
 }
@@ -55,10 +57,12 @@ pub(crate) trait Formed {
 }
 
 /// Returns the index of the first branch that matches the value exactly, or else of the first that can deserialize it.
-/// The fallback accepts records from later schema versions, which may have unknown properties.
+/// The fallback accepts records from later schema versions, which may have unknown properties. For a
+/// tagged union, the index is that of the tag's value.
 pub(crate) fn position<T: Formed, E: Error>(value: &Value) -> Result<usize, E> {
     let branches = match T::form() {
         Form::OneOf(branches) => branches,
+        Form::Tagged(tag, branches) => return tagged(tag, branches, value).map_err(E::custom),
         form => std::slice::from_ref(form),
     };
     let first = |is_strict| {
@@ -66,6 +70,15 @@ pub(crate) fn position<T: Formed, E: Error>(value: &Value) -> Result<usize, E> {
         branches.iter().position(|form| comparison.fits(form, value))
     };
     first(true).or_else(|| first(false)).ok_or_else(|| E::custom("the value matches no branch of its schema"))
+}
+
+fn tagged(tag: &str, branches: &[(&str, Form)], value: &Value) -> Result<usize, String> {
+    let text = value.get(tag).and_then(Value::as_str);
+    branches.iter().position(|(known, _)| Some(*known) == text).ok_or_else(|| {
+        let found = text.map_or_else(|| "missing".to_owned(), |text| format!("`{text:.60}`"));
+        let expected: Vec<&str> = branches.iter().map(|(known, _)| *known).collect();
+        format!("the tag `{tag}` is {found}, but must be one of `{}`", expected.join("`, `"))
+    })
 }
 
 /// Deserializes a value that is already parsed.
@@ -96,6 +109,9 @@ impl Comparison {
             (Form::Map(inner), Value::Object(members)) => members.values().all(|member| self.fits(inner, member)),
             (Form::Object(members, others), Value::Object(found)) => self.is_object(members, *others, found),
             (Form::OneOf(branches), value) => self.fits_one(branches, value),
+            (Form::Tagged(tag, branches), value) => {
+                tagged(tag, branches, value).is_ok_and(|index| self.fits(&branches[index].1, value))
+            }
             (Form::Of(form), value) => self.fits(form(), value),
             _ => false,
         }

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Reads one JSON document. Every method throws {@link DecodeException} if a value has another type. */
@@ -37,6 +38,11 @@ public final class JsonReader {
     private @Nullable Map<JsonNode, Map<Choice, Object>> chosen;
 
     JsonReader() {}
+
+    /** Decodes the default of a property. */
+    public static <T> T decodeDefault(String json, Decoder<T> decoder) {
+        return decoder.read(new JsonReader(), Json.parse(json));
+    }
 
     /** Checks that a value is an object. {@code allowed} has its properties if the schema forbids others. */
     public void expectObject(JsonNode node, @Nullable Set<String> allowed) {
@@ -73,6 +79,18 @@ public final class JsonReader {
                 throw e;
             }
             return null;
+        }
+    }
+
+    /** Reads a property that has a default. A null that its type does not allow counts as absent. */
+    public <T> T orDefault(JsonNode object, String name, Decoder<T> decoder, Supplier<T> fallback) {
+        try {
+            return object.has(name) ? required(object, name, decoder) : fallback.get();
+        } catch (DecodeException e) {
+            if (isExact || !object.get(name).isNull()) {
+                throw e;
+            }
+            return fallback.get();
         }
     }
 
@@ -116,6 +134,19 @@ public final class JsonReader {
             throw new DecodeException("the value matches no branch of its schema");
         }
         return union.cast(value);
+    }
+
+    /** Reads the branch that has the position of the tag's value in {@code texts}. */
+    public <T> T readTagged(JsonNode node, String tag, List<String> texts, List<Decoder<T>> branches) {
+        expectObject(node, null);
+        String text = node.path(tag).textValue();
+        int index = text == null ? -1 : texts.indexOf(text);
+        if (index < 0) {
+            String found = text == null ? "missing" : String.format("`%.60s`", text);
+            throw new DecodeException(
+                    "the tag `" + tag + "` is " + found + ", but must be one of `" + String.join("`, `", texts) + "`");
+        }
+        return branches.get(index).read(this, node);
     }
 
     private <T> Object choose(JsonNode node, Choice choice, List<Decoder<T>> branches) {

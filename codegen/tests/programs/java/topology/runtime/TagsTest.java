@@ -1,0 +1,66 @@
+// Tests the library of the project `tags`, whose JSON Schemas have defaults and tags.
+
+package topology.runtime;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import codegentestsprojectstags.Topics;
+import codegentestsprojectstags.events.json.event.Event;
+import codegentestsprojectstags.events.json.event.Placed;
+import codegentestsprojectstags.events.json.sample.Payment;
+import codegentestsprojectstags.events.json.sample.PaymentCaptured;
+import codegentestsprojectstags.events.json.sample.Sample;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import topology.runtime.codec.DecodeException;
+
+public class TagsTest {
+    private static final Connection CONNECTION = Connection.of(Map.of("TOPOLOGY_BOOTSTRAP_SERVERS", "unused:9092"));
+
+    @Test
+    void defaultsAndTagsAreReadAsInRust() throws IOException {
+        List<String> cases = Files.readAllLines(Path.of(System.getProperty("projects"), "tags/cases.txt"));
+        for (String line : cases.subList(1, cases.size())) {
+            String[] parts = line.split(" \\| ");
+            String given = "{\"" + parts[0] + "\":" + parts[1] + "}";
+            if (parts[2].startsWith("!")) {
+                assertFails(DecodeException.class, parts[2].substring(1), () -> read(Topics.SAMPLES, given));
+            } else {
+                String expected = parts[2].equals("=") ? given : "{\"" + parts[0] + "\":" + parts[2] + "}";
+                assertEquals(expected, write(Topics.SAMPLES, read(Topics.SAMPLES, given)));
+            }
+        }
+    }
+
+    @Test
+    void aNewValueHasItsTagAndItsDefaults() {
+        Sample sample = Sample.builder()
+                .event(new Event.OfPlaced(Placed.builder().cents(5).build()))
+                .payment(new Payment.OfCaptured(PaymentCaptured.builder().build()))
+                .build();
+        assertEquals(
+                "{\"event\":{\"kind\":\"placed\",\"cents\":5,\"notify\":true},\"payment\":{\"type\":\"Captured\"}}",
+                write(Topics.SAMPLES, sample));
+    }
+
+    private static <V> V read(Topic<?, V> topic, String json) {
+        return CONNECTION.bind(topic).valueDeserializer().deserialize(topic.name(), json.getBytes(UTF_8));
+    }
+
+    private static <V> String write(Topic<?, V> topic, V value) {
+        return new String(CONNECTION.bind(topic).valueSerializer().serialize(topic.name(), value), UTF_8);
+    }
+
+    private static void assertFails(Class<? extends Exception> type, String part, Executable call) {
+        String message = assertThrows(type, call).getMessage();
+        assertTrue(message.contains(part), message);
+    }
+}
