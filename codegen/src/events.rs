@@ -21,6 +21,7 @@
 //! * `contract`: the registered schemas as constants.
 //! * `protobuf`, `json`: the types of the other formats, which `prost` and `serde` encode.
 //! * `one_of`: enums for topics that have several schemas.
+//! * `application`: aliases for the application's own types.
 //! * `catalog`: the paths of the types of all formats.
 //! * `root`: which of them the crate root re-exports.
 //! * `runtime_version`: the check of the runtime's version.
@@ -46,6 +47,7 @@ mod contract;
 pub(crate) mod protobuf;
 pub(crate) mod json;
 pub(crate) mod one_of;
+mod application;
 pub(crate) mod catalog;
 pub(crate) mod root;
 mod runtime_version;

@@ -1,7 +1,7 @@
 //! The `Cargo.toml` of one package.
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value};
-use topology::internal::ir::{RuntimeSource, Topology};
+use topology::internal::ir::{CrateDependency, RuntimeSource, Topology};
 
 use crate::internal::crates::{events_alias, events_package};
 use crate::render::HEADER;
@@ -42,6 +42,16 @@ impl Dependency {
             .with("package", (package != alias).then_some(package.as_str()))
             .with("version", Some(&format!("={}", version(topology))))
             .with("registry", registry(topology))
+    }
+
+    /// A crate of `package.rust.dependencies`, for a crate in `generated/`.
+    pub(crate) fn declared(declared: &CrateDependency) -> Self {
+        let path =
+            declared.path.as_ref().map(|it| if it.starts_with('/') { it.clone() } else { format!("../../{it}") });
+        Self { name: declared.name.clone(), origin: Vec::new(), features: Vec::new() }
+            .with("path", path.as_deref())
+            .with("version", declared.version.as_deref())
+            .with("registry", declared.registry.as_deref())
     }
 
     /// The crate `topology-{folder}`, for a crate in `generated/`.

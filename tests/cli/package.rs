@@ -38,6 +38,16 @@ fn refusal(root: &Path, options: &[&str], code: i32) -> String {
 }
 
 #[test]
+fn the_crate_of_an_application_type_is_taken_from_its_registry() {
+    let shop = shop("package: { version: 1.4.0, rust: { registry: acme, dependencies: { model: { path: model } } } }");
+    assert_contains(&refusal(shop.path(), &[], 1), &["`model` has only a path", "add its `version` and `registry`"]);
+    project::edit(&shop.path().join("topology.yaml"), "path: model", "path: model, version: '2.1', registry: acme");
+    package(shop.path(), &[]).expect_code(0);
+    let manifest = fs::read_to_string(shop.path().join("dist/rust/shop-events/Cargo.toml")).unwrap();
+    assert_contains(&manifest, &[r#"model = { version = "2.1", registry = "acme" }"#]);
+}
+
+#[test]
 fn crates_follow_their_dependencies_and_take_them_from_the_registry() {
     let shop = shop(
         "  copies: { key: string, value: order, partitions: 1 }\n\

@@ -29,6 +29,13 @@ struct Crate<'a> {
 
 pub(super) fn bundle(topology: &Topology, generated: &[File], output: &OutputDirectory) -> Result<Bundle, Failure> {
     let (registry, runtime_registry) = registries(topology)?;
+    if let Some(local) = topology.rust_dependencies().iter().find(|dependency| dependency.version.is_none()) {
+        let failure =
+            Failure::findings(format!("the crates cannot be published, because `{}` has only a path", local.name));
+        return Err(
+            failure.help("publish that crate, and add its `version` and `registry` in `package.rust.dependencies`")
+        );
+    }
     let runtime = runtime_source::files();
     let mut crates = Vec::from(RUNTIME.map(|folder| Crate::read(&runtime, folder, Role::Runtime, runtime_registry)));
     crates.push(Crate::read(generated, "generated/events", Role::Generated, registry));
@@ -78,6 +85,9 @@ impl<'a> Crate<'a> {
                 let name = dependency.get("package").and_then(Item::as_str).unwrap_or(key.get());
                 if let Some(target) = crates.iter().find(|other| other.name == name) {
                     *dependency = value(target.dependency(self.role, dependency));
+                } else if let Some(foreign) = dependency.as_inline_table_mut() {
+                    // The path of an application's crate leads out of the bundle.
+                    foreign.remove("path");
                 }
             }
         }

@@ -37,9 +37,13 @@ pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>)
 }
 
 fn payload(topology: &Topology, topic: &Topic, side: Side, types: &Types<'_>) -> String {
-    let java = topology.package().java.as_ref().filter(|_| types.ecosystem == Ecosystem::Java);
+    let existing = |id: SchemaId| match types.ecosystem {
+        Ecosystem::Rust => topology.rust_types()?.get(&id).filter(|_| topic.payload(side).value == Payload::Schema(id)),
+        Ecosystem::Python => topology.python_class(id),
+        Ecosystem::Java => topology.package().java.as_ref()?.classes.get(&id),
+    };
     let type_name = |id: SchemaId| {
-        if let Some(class) = java.and_then(|java| java.classes.get(&id)) {
+        if let Some(class) = existing(id) {
             return Some(format!("class {}", class.value));
         }
         let schema = types.description.schemas.iter().find(|it| it.name == topology[id].name.as_str())?;

@@ -35,6 +35,7 @@ impl<'a> Examples<'a> {
             }
             Payload::Int => quote!(number.cast_signed()),
             Payload::Long => quote!(i64::from(number)),
+            Payload::Schema(_) if self.names.application_type(payload).is_some() => return None,
             Payload::Schema(schema) => {
                 let record = self.record(schema)?;
                 quote!(&#record)

@@ -157,7 +157,7 @@ fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &T
     let text = &node.name;
     let constant = names.constant(topic);
     let key = Parameter::key(names, node);
-    let value = Parameter::new("value", names, node.value.value);
+    let value = Parameter::value(names, node);
     let about = about(node.doc.as_deref());
     let method = |verb: &str, what: &str, to: &TokenStream, value: &Parameter| {
         let name = names.method(verb, topic);

@@ -89,7 +89,14 @@ impl Parameter {
 
     /// The parameter for the values of a topic.
     pub(super) fn value(names: &Names<'_>, topic: &Topic) -> Self {
-        Self { format: names.value_format(topic), ..Self::new("value", names, topic.value.value) }
+        Self::named_value("value", names, topic)
+    }
+
+    pub(super) fn named_value(name: &str, names: &Names<'_>, topic: &Topic) -> Self {
+        let parameter = Self { format: names.value_format(topic), ..Self::new(name, names, topic.value.value) };
+        let Some(owned) = names.application_type(topic.value.value) else { return parameter };
+        let name = ident(name);
+        Self { declared: quote!(#name: &#owned,), borrowed: quote!(#name: &'a #owned,), owned, ..parameter }
     }
 
     pub(super) fn nothing() -> Self {

@@ -180,7 +180,7 @@ fn is_name_used(names: &Names<'_>, handle: &Ident, name: &str) -> bool {
 fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     let node = &names.topology[topic];
     let id = Parameter::new("id", names, node.key.value);
-    let command = Parameter::new("command", names, node.value.value);
+    let command = Parameter::named_value("command", names, node);
     let ([id, command], [sent_id, sent_command]) = ([&id.declared, &command.declared], [&id.sent, &command.sent]);
     let name = ident(&format!("ask_{}", aggregate.name.as_str().replace('-', "_")));
     let constant = names.constant(topic);

@@ -30,7 +30,8 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         // In a flow, the stages decide whether a key may be null.
         let key =
             if topic.has_null_keys() && service.processor().is_none() { quote!(format::Nullable<#key>) } else { key };
-        let value = names.value_format(topic);
+        let value =
+            if service.processor().is_some() { names.generated_value_format(topic) } else { names.value_format(topic) };
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
         let version = key_version(topic);

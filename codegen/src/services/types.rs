@@ -51,8 +51,23 @@ impl Names<'_> {
         quote!(format::PlainKey<#record>)
     }
 
-    /// The marker type for the values of a declared topic, without its tombstones.
+    /// The application's type for the values of a topic. Only producers and consumers use it.
+    pub(crate) fn application_type(&self, value: Payload) -> Option<TokenStream> {
+        let Payload::Schema(schema) = value else { return None };
+        self.catalog.application_type(schema).map(path)
+    }
+
+    /// The marker type for the values of a declared topic in a producer or a consumer, without its tombstones.
     pub(super) fn value_format(&self, topic: &Topic) -> TokenStream {
+        let format = self.generated_value_format(topic);
+        match self.application_type(topic.value.value) {
+            Some(own) => quote!(format::Serde<#format, #own>),
+            None => format,
+        }
+    }
+
+    /// As [`value_format`](Self::value_format), in a processor, whose expressions need the generated type.
+    pub(super) fn generated_value_format(&self, topic: &Topic) -> TokenStream {
         if !topic.is_unframed(Side::Value) {
             return self.format(topic.value.value);
         }
@@ -88,7 +103,7 @@ impl Names<'_> {
     /// The type of a topic's values in a message: an `Option` where a value may be null.
     pub(crate) fn topic_value(&self, topic: TopicId) -> TokenStream {
         let topic = &self.topology[topic];
-        let value = self.owned(topic.value.value);
+        let value = self.application_type(topic.value.value).unwrap_or_else(|| self.owned(topic.value.value));
         if topic.tombstones { quote!(Option<#value>) } else { value }
     }
 

@@ -23,6 +23,11 @@ fn the_types_of_every_format_compile_and_roundtrip() {
 }
 
 #[test]
+fn services_use_the_serde_type_of_an_application() {
+    with_programs().run("own_types");
+}
+
+#[test]
 fn the_types_of_every_format_compile_without_a_warning() {
     let workspace = with_programs();
     workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
@@ -38,7 +43,14 @@ fn with_programs() -> Workspace {
     workspace.write("", &program("peers", "['serde']", PEERS));
     let mut tags = files(&load(&repository().join("codegen/tests/projects/tags/topology.yaml")));
     tags.retain(|file| file.path.starts_with("generated/"));
+    let model = "[package]\nname = 'tags-model'\nedition = '2024'\n\n[dependencies]\n\
+                 serde = { version = '1', features = ['derive'] }\n";
+    tags.push(File::scaffold("model/Cargo.toml", model));
+    tags.push(File::scaffold("model/src/lib.rs", include_str!("../projects/tags/model.rs")));
     workspace.write("tags", &tags);
+    let crates = ["model", "generated/relay", "generated/web", "generated/audit", "generated/placed"]
+        .map(|path| format!("tags-{} = {{ path = '../../tags/{path}' }}\n", path.trim_start_matches("generated/")));
+    workspace.write("", &program("own_types", "[]", &crates.concat()));
     workspace.write("", &program("tags", "[]", "tags-events = { path = \"../../tags/generated/events\" }\n"));
     workspace.write("", &[File::scaffold("services/tags/src/cases.txt", include_str!("../projects/tags/cases.txt"))]);
     workspace

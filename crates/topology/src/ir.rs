@@ -123,7 +123,10 @@ pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub(crate) use lints::{Lint, LintLevel, Lints};
 pub use namespace::Namespace;
-pub use package::{GitRevision, JavaDependency, JavaPackage, Package, PythonPackage, RuntimeDependency, RustPackage};
+pub use package::{
+    ApplicationTypes, CrateDependency, GitRevision, JavaDependency, JavaPackage, Package, PythonPackage,
+    RuntimeDependency, RustPackage,
+};
 pub(crate) use pinned::pinned_files;
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub(crate) use protobuf_form::ProtobufForm;

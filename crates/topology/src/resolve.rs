@@ -143,8 +143,8 @@ fn resolve_with(
     let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
     // A flow is checked against the types of its values, but adds keys, so the style is assigned before and after it.
-    let topic_keys = schemas_of(topics.iter().map(|topic| topic.key.value), &choices);
-    assign_style(&mut contracts.schemas, json_types, &topic_keys);
+    let keys = schemas_of(topics.iter().map(|topic| topic.key.value), &choices);
+    assign_style(&mut contracts.schemas, json_types, &keys);
     let choices = RefCell::new(choices);
     let scope = flow::Scope {
         topology: &name.value,
@@ -175,11 +175,10 @@ fn resolve_with(
     let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
     let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
-    let package = package::resolve(&root, &contracts, findings);
+    let package = package::resolve(&root, &contracts, &keys, findings);
     let contract::Contracts { mut schemas, files, avro, avro_files, .. } = contracts;
     let stages = services.list.iter().filter_map(Service::processor).flat_map(|processor| &processor.flow);
-    let stage_keys = schemas_of(stages.map(|stage| stage.key), &choices.borrow());
-    assign_style(&mut schemas, json_types, &(&topic_keys | &stage_keys));
+    assign_style(&mut schemas, json_types, &(&keys | &schemas_of(stages.map(|stage| stage.key), &choices.borrow())));
     let topology = Topology {
         name,
         runtime,

@@ -6,6 +6,7 @@
 //!
 //! * `methods`: the calls that user code sends records with.
 //! * `sending`: the builder of a record. `queueing`: the future that enqueues it. `startup`: waits for a connection.
+//! * `encoded`: the position of an encoded key or value.
 //! * `delivery`: the result of sending a record.
 //! * `flush`, `queued`, `lost`: flushing, what a flush waits for, and which calls report a failure.
 //! * `acks`: the acknowledgements of a task's output. `ack_watch` reports those that are overdue.
@@ -28,6 +29,7 @@ pub(crate) mod broadcast;
 pub(crate) mod buffer;
 pub(crate) mod client;
 pub(crate) mod delivery;
+mod encoded;
 mod gate;
 pub(crate) mod limits;
 mod lost;
@@ -62,7 +64,7 @@ use crate::librdkafka::{Outgoing, Receipt, Refused};
 use crate::record::error::SendError;
 use crate::record::owned::OwnedRecord;
 use crate::schema::constant_headers::ConstantHeader;
-use crate::schema::format::{Format, Presence};
+use crate::schema::format::Format;
 use crate::schema::topic::{Partitioner, Topic};
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::embed::ServiceHandle;
@@ -79,6 +81,7 @@ pub(crate) use broadcast::Broadcast;
 pub(crate) use broadcast::BroadcastContent;
 pub(crate) use buffer::RecordBuffer;
 pub use delivery::Delivery;
+pub(crate) use encoded::Span;
 pub use queueing::{Payload, Queueing};
 pub use sending::Sending;
 
@@ -246,10 +249,10 @@ impl Producer {
         let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
         let schemas = &self.shared.topics[number];
         let key = Span::written(out, |out| K::encode(key, &schemas.key, out));
-        let value = Span::written(out, |out| match body {
-            Some(body) => V::encode_body(value, body, &schemas.value, out),
-            None => V::encode(value, &schemas.value, out),
-        });
+        let value = match body {
+            Some(body) => Span::written(out, |out| V::encode_body(value, body, &schemas.value, out)),
+            None => Span::of_value::<V>(value, schemas, out)?,
+        };
         Ok((number, key, value))
     }
 
@@ -402,31 +405,5 @@ impl fmt::Debug for Producer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let topics: Vec<&str> = self.shared.topics.iter().map(|schemas| schemas.topic).collect();
         f.debug_struct("Producer").field("topics", &topics).finish_non_exhaustive()
-    }
-}
-
-/// The position of a key or a value in a buffer, or null.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Span {
-    start: usize,
-    end: usize,
-}
-
-impl Span {
-    /// No buffer has a range that ends before its start. An `Option` would enlarge every staged record.
-    const NULL: Self = Self { start: 1, end: 0 };
-
-    #[inline]
-    pub(crate) fn written(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Presence) -> Self {
-        let start = out.len();
-        match write(out) {
-            Presence::Null => Self::NULL,
-            Presence::Bytes => Self { start, end: out.len() },
-        }
-    }
-
-    #[inline]
-    pub(crate) fn of(self, buffer: &[u8]) -> Option<&[u8]> {
-        buffer.get(self.start..self.end)
     }
 }

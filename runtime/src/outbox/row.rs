@@ -83,7 +83,7 @@ impl Encoder {
         let schemas = if has_ids { &self.topics[number] } else { &self.numbered[number] };
         let mut bytes = Vec::new();
         let key = Span::written(&mut bytes, |out| K::encode(key, &schemas.key, out));
-        let value = Span::written(&mut bytes, |out| V::encode(value, &schemas.value, out));
+        let value = Span::of_value::<V>(value, schemas, &mut bytes)?;
         let [key, value] = [key, value].map(|span| span.of(&bytes).map(<[u8]>::to_vec));
         let described = |side, payload: &Option<Vec<u8>>| described(side, payload.as_deref()).unwrap_or_default();
         let described = [described(&schemas.key, &key), described(&schemas.value, &value)];

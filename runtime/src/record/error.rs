@@ -81,8 +81,8 @@ pub enum SendError {
         /// The destination topic.
         topic: String,
     },
-    /// The cluster or the client rejected this record: it is too large, or has a timestamp or a key that the topic does
-    /// not allow.
+    /// The cluster or the client rejected this record: it is too large, or has a timestamp, a key or a value that the
+    /// topic does not allow.
     #[error("topic `{topic}` did not accept the record: {reason}")]
     Refused {
         /// The destination topic.

@@ -5,6 +5,7 @@
 //! the body. [`PlainJson`] and the formats without a schema match Kafka's built-in serializers. The set is closed, because
 //! generated code needs no other format.
 
+mod own_type;
 mod plain_key;
 mod plain_one_of;
 
@@ -17,6 +18,7 @@ use topology_codec::{Contract, Event, SchemaFormat};
 use super::spare::Spare;
 use super::topic_schemas::{SideSchemas, Undecodable};
 
+pub use own_type::Serde;
 pub use plain_key::{ExactKey, PlainKey};
 pub use plain_one_of::PlainOneOf;
 
@@ -45,6 +47,13 @@ pub trait Format: private::Sealed + 'static {
     /// Appends a value's bytes to `out`.
     #[doc(hidden)]
     fn encode(value: &Self::Borrowed, schemas: &SideSchemas, out: &mut Vec<u8>) -> Presence;
+
+    /// As [`encode`](Self::encode), but returns the reason if the type has values that cannot be written.
+    #[doc(hidden)]
+    #[inline]
+    fn try_encode(value: &Self::Borrowed, schemas: &SideSchemas, out: &mut Vec<u8>) -> Result<Presence, String> {
+        Ok(Self::encode(value, schemas, out))
+    }
 
     /// Reads a value from all of `payload`.
     #[doc(hidden)]
@@ -410,6 +419,10 @@ impl<F: Format> Format for Nullable<F> {
             Some(value) => F::encode(value.borrow(), schemas, out),
             None => Presence::Null,
         }
+    }
+
+    fn try_encode(value: &Option<F::Value>, schemas: &SideSchemas, out: &mut Vec<u8>) -> Result<Presence, String> {
+        value.as_ref().map_or(Ok(Presence::Null), |value| F::try_encode(value.borrow(), schemas, out))
     }
 
     fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Option<F::Value>, Undecodable> {

@@ -122,6 +122,7 @@ fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
             "codec/Contract.java",
             "codec/DecodeException.java",
             "codec/EncodeException.java",
+            "codec/JacksonType.java",
             "codec/Json.java",
             "codec/JsonLogical.java",
             "codec/JsonNullable.java",

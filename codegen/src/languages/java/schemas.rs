@@ -67,16 +67,17 @@ impl<'d> SchemaType<'d> {
     pub(super) fn declaration(&self, model: &Model<'_>) -> String {
         let Schema { root, contract, .. } = self.schema;
         let class = &self.generated;
+        // Before `withClass`, the return type does not help the inference.
+        let argument = if self.existing.is_some() { format!("<{class}>") } else { String::new() };
         let (kind, creation) = match *root {
             Root::Definition(id) if contract.format == Format::Avro => {
                 let functions = avro::functions(model, &model.named(id));
-                // Before `withClass`, the return type does not help the inference.
-                let argument = if self.existing.is_some() { format!("<{class}>") } else { String::new() };
                 ("AVRO", code!("SchemaType.{{argument}}avro(contract, {{functions}})", argument, functions))
             }
-            Root::Definition(_) => {
-                ("JSON", code!("SchemaType.json(contract, {{class}}::read, {{class}}::write)", class))
-            }
+            Root::Definition(_) => (
+                "JSON",
+                code!("SchemaType.{{argument}}json(contract, {{class}}::read, {{class}}::write)", argument, class),
+            ),
             Root::Message { .. } => ("PROTOBUF", code!("new ProtobufType<>(contract, {{class}}.parser())", class)),
         };
         code!(

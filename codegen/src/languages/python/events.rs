@@ -21,6 +21,16 @@ const STANDARD: [Import<'_>; 7] = [
 
 const HASH: &str = "\ndef __hash__(self) -> _builtins.int:\n    return _values.hash_of(self)\n";
 
+/// Only type checkers import the class here, so the package loads without it.
+const APPLICATION_CLASS: &str = "
+    if _typing.TYPE_CHECKING:
+        from {{module}} import {{class}} as _{{alias}}
+
+        {{alias}}: _typing.TypeAlias = _{{alias}}
+    else:
+        {{alias}} = _typing.Any
+";
+
 pub(super) fn module(names: &Names<'_>) -> String {
     let mut definitions: Vec<_> = names.description.definitions.iter().enumerate().collect();
     // Defaults need enums, and aliases need classes, when the module is imported.
@@ -30,8 +40,12 @@ pub(super) fn module(names: &Names<'_>) -> String {
         Kind::OneOf(_) | Kind::Alias(_) => 2,
     });
     let keys = key_definitions(names.description);
-    let items: Vec<String> =
+    let mut items: Vec<String> =
         definitions.into_iter().map(|(id, definition)| item(names, id, definition, &keys)).collect();
+    for (alias, full_name) in names.application.values() {
+        let (module, class) = full_name.rsplit_once('.').unwrap_or_default();
+        items.push(fill!(APPLICATION_CLASS, alias, module, class));
+    }
     let mut own = vec![
         ("_runtime", "from .. import runtime as _runtime"),
         ("_values", "from ..runtime import values as _values"),

@@ -30,6 +30,8 @@ pub(super) struct Names<'d> {
     pub(super) protobuf: BTreeMap<String, String>,
     /// The constant of each schema.
     pub(super) schemas: Vec<String>,
+    /// For each schema with a class of the application, its alias in `events` and its full name.
+    pub(super) application: BTreeMap<&'d str, (String, String)>,
     /// For each topic, the part of method names that follows `on_` or `send_`.
     topics: Vec<String>,
     /// The module of each service.
@@ -46,8 +48,16 @@ impl<'d> Names<'d> {
             let name = attribute(name);
             if has_word(IN_STUBS, &name) { format!("{name}_") } else { name }
         };
+        let bound = description.schemas.iter().filter_map(|schema| {
+            let (id, _) = topology.schemas().find(|(_, it)| it.name.as_str() == schema.name)?;
+            Some((schema.name, topology.python_class(id)?.value.clone()))
+        });
+        let (bound, models): (Vec<&str>, Vec<String>) = bound.unzip();
+        let taken: Vec<&str> = definitions.iter().chain(&messages).map(String::as_str).collect();
+        let aliases = unique(bound.iter().copied(), |name| format!("Application{}", class(name)), &taken);
         Self {
             description,
+            application: bound.into_iter().zip(aliases.into_iter().zip(models)).collect_map(),
             package: package(topology),
             definitions,
             json_notations: json_notations(topology),

@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 65] = runtime_sources!(
+const SOURCES: [(&str, &str); 66] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -48,6 +48,7 @@ const SOURCES: [(&str, &str); 65] = runtime_sources!(
         "losses.py",
         "message.py",
         "metrics.py",
+        "model_schema.py",
         "offsets.py",
         "output.py",
         "owner_watch.py",

@@ -58,15 +58,19 @@ pub(super) fn types(names: &Names<'_>, topic: &Binding<'_>) -> (String, String) 
         Codec::String => vec!["str".to_owned()],
         Codec::Int | Codec::Long => vec!["int".to_owned()],
         Codec::Double => vec!["float".to_owned()],
-        Codec::Unframed { schema } => vec![root_type(names, &names.description.schemas[*schema])],
+        Codec::Unframed { schema } => vec![value_type(names, &names.description.schemas[*schema])],
         Codec::Registered { alternatives, .. } => {
-            alternatives.iter().map(|it| root_type(names, &names.description.schemas[it.schema])).collect()
+            alternatives.iter().map(|it| value_type(names, &names.description.schemas[it.schema])).collect()
         }
     };
     let (mut keys, mut values) = (alternatives(&topic.key), alternatives(&topic.value));
     keys.extend(topic.null_keys.then(|| "None".to_owned()));
     values.extend(topic.tombstones.then(|| "None".to_owned()));
     (union(keys), union(values))
+}
+
+fn value_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
+    names.application.get(schema.name).map_or_else(|| root_type(names, schema), |(alias, _)| format!("events.{alias}"))
 }
 
 fn root_type(names: &Names<'_>, schema: &Schema<'_>) -> String {
@@ -124,13 +128,20 @@ pub(super) fn schemas(names: &Names<'_>) -> String {
                 "_avro.AvroSchema"
             }
         };
-        body += &format!("{}\n\n", list(&format!("{constant} = {class}("), &arguments, ")", 0));
+        let statement = if let Some((_, model)) = names.application.get(schema.name) {
+            let arguments = [list(&format!("{class}("), &arguments, ")", 1), string(model)];
+            list(&format!("{constant} = _model.ModelSchema("), &arguments, ")", 0)
+        } else {
+            list(&format!("{constant} = {class}("), &arguments, ")", 0)
+        };
+        body += &format!("{statement}\n\n");
     }
     let imports = [
         ("events", "from . import events"),
         ("_avro", "from .runtime import avro as _avro"),
         ("_logical", "from .runtime import json_logical as _logical"),
         ("_json", "from .runtime import json_schema as _json"),
+        ("_model", "from .runtime import model_schema as _model"),
         ("_protobuf", "from .runtime import protobuf as _protobuf"),
         ("_schema", "from .runtime import schema as _schema"),
     ];

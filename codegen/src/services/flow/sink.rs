@@ -153,7 +153,7 @@ impl SendCall {
             constant: names.constant(topic),
             optional_keys: is_optional.then(|| quote!(.with_optional_keys())),
             key_format: names.key_format(node.key.value),
-            value_format: names.value_format(node),
+            value_format: names.generated_value_format(node),
             key: argument("key", key, node.key.value),
             event: argument("event", value, node.value.value),
             method: ident(if is_update { "update" } else { "send" }),

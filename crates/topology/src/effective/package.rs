@@ -2,7 +2,7 @@
 
 use super::{Builder, Setting};
 use crate::grammar::word::text_of;
-use crate::internal::ir::{JavaDependency, JavaPackage, Layer, Lint};
+use crate::internal::ir::{ApplicationTypes, CrateDependency, JavaDependency, JavaPackage, Layer, Lint};
 use crate::source::Location;
 
 impl Builder<'_> {
@@ -24,10 +24,18 @@ impl Builder<'_> {
         if let Some(rust) = &package.rust {
             let values = [("rust.name", rust.name.as_deref()), ("rust.registry", rust.registry.as_deref())];
             settings.extend(self.present(&values, Some(rust.declared)));
+            settings.extend(self.application_types("rust.types", &rust.types));
+            for CrateDependency { name, path, version, registry } in &rust.dependencies {
+                for (key, value) in [("path", path), ("version", version), ("registry", registry)] {
+                    let key = format!("rust.dependencies.{name}.{key}");
+                    settings.extend(self.present(&[(&key, value.as_deref())], Some(rust.declared)));
+                }
+            }
         }
         if let Some(python) = &package.python {
             let values = [("python.name", python.name.as_deref()), ("python.module", python.module.as_deref())];
             settings.extend(self.present(&values, Some(python.declared)));
+            settings.extend(self.application_types("python.classes", &python.classes));
         }
         settings.extend(package.java.iter().flat_map(|java| self.java(java)));
         settings
@@ -47,10 +55,7 @@ impl Builder<'_> {
             ("java.package", java.package.as_deref()),
         ];
         let mut settings = self.present(&values, Some(java.declared));
-        for (id, class) in &java.classes {
-            let key = format!("java.classes.{}", self.topology[*id].name);
-            settings.push(self.setting(&key, class.value.as_str(), Some((Layer::Declaration, class.location))));
-        }
+        settings.extend(self.application_types("java.classes", &java.classes));
         if java.spring_boot {
             settings.push(self.setting("java.spring_boot", true, Some((Layer::Declaration, java.declared))));
         }
@@ -61,6 +66,14 @@ impl Builder<'_> {
             settings.push(self.setting("java.dependencies", list, Some((Layer::Declaration, java.declared))));
         }
         settings
+    }
+
+    fn application_types(&self, parent: &str, types: &ApplicationTypes) -> Vec<Setting> {
+        let settings = types.iter().map(|(id, name)| {
+            let key = format!("{parent}.{}", self.topology[*id].name);
+            self.setting(&key, name.value.as_str(), Some((Layer::Declaration, name.location)))
+        });
+        settings.collect()
     }
 
     /// A setting for each value that the mapping at `declared` has.

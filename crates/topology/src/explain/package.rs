@@ -23,14 +23,17 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "package::unbindable-schema",
         severity: Severity::Error,
-        summary: "An entry of `classes` for a schema that cannot have an existing Java class.",
-        why: "Only the classes of Avro records and Protobuf messages contain their schema and their encoding.",
+        summary: "An entry of `classes` or `types` for a schema that cannot have an existing type.",
+        why: "JSON values can have an existing type, and in Java also Avro records and Protobuf messages. A JSON key \
+              cannot, because other bytes would change its partition.",
         example: "\
 schemas: { note: untitled.json }
+topics: { notes: { key: note, value: string } }
 package: { java: { classes: { note: com.acme.Note } } }
 ",
         fix: "\
 schemas: { note: untitled.json }
+topics: { notes: { key: note, value: string } }
 package: { java: {} }
 ",
     },

@@ -31,6 +31,22 @@ pub(crate) const RUST: Shape = Shape {
     keys: &[
         key("name", Type::Text, "The prefix of the crates' names. Default: the name of the topology."),
         key("registry", Type::Text, "Cargo's name for the registry to which the crates are published."),
+        key(
+            "types",
+            Type::Map(MapKey::Reference(Symbol::Schema), &Type::Text),
+            "Existing Serde types that producers and consumers use instead of generated ones, by JSON Schema.",
+        ),
+        key("dependencies", Type::Map(MapKey::Text, &Type::Mapping(&CRATE)), "The crates with those types, by name."),
+    ],
+    later: &[],
+};
+
+pub(crate) const CRATE: Shape = Shape {
+    noun: "crate",
+    keys: &[
+        key("path", Type::Text, "The directory of the crate, relative to the manifest."),
+        key("version", Type::Text, "Cargo's requirement for its version, such as `2.1`. `topology package` needs it."),
+        key("registry", Type::Text, "Cargo's name for the registry that has `version`."),
     ],
     later: &[],
 };
@@ -40,6 +56,11 @@ pub(crate) const PYTHON: Shape = Shape {
     keys: &[
         key("name", Type::Text, "The name of the distribution, which pip installs."),
         key("module", Type::Text, "The module that applications import. Default: the name of the topology."),
+        key(
+            "classes",
+            Type::Map(MapKey::Reference(Symbol::Schema), &Type::Text),
+            "Existing Pydantic models to use instead of generated classes, by JSON Schema.",
+        ),
     ],
     later: &[],
 };
@@ -53,7 +74,7 @@ pub(crate) const JAVA: Shape = Shape {
         key(
             "classes",
             Type::Map(MapKey::Reference(Symbol::Schema), &Type::Text),
-            "Existing `SpecificRecord` or protoc classes to use instead of generated ones, by schema.",
+            "Existing `SpecificRecord`, protoc or Jackson classes to use instead of generated ones, by schema.",
         ),
         key("dependencies", Type::List(&Type::Text), "The artifacts with those classes, as `GROUP:ARTIFACT:VERSION`."),
         key("spring_boot", Type::Flag, "Adds `@EnableTopology`, which runs services in Spring Boot. Default: `false`."),

@@ -36,6 +36,27 @@ pub struct RustPackage {
     pub name: Option<String>,
     /// Cargo's name for the registry to which the crates are published.
     pub registry: Option<String>,
+    /// The paths of the application's types, by JSON Schema.
+    pub(crate) types: ApplicationTypes,
+    /// The crates that contain those types.
+    pub(crate) dependencies: Vec<CrateDependency>,
+}
+
+/// The full names of the existing types that take the place of generated ones.
+pub type ApplicationTypes = BTreeMap<SchemaId, Spanned<String>>;
+
+/// A crate on which the events crate depends. It has a path, a version, or both.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CrateDependency {
+    /// Its name.
+    pub name: String,
+    /// Its directory, relative to the manifest.
+    pub path: Option<String>,
+    /// The requirement for its version.
+    pub version: Option<String>,
+    /// Cargo's name for the registry that has this version.
+    pub registry: Option<String>,
 }
 
 /// The manifest's `package.python`.
@@ -48,6 +69,8 @@ pub struct PythonPackage {
     pub name: Option<String>,
     /// The top-level module.
     pub module: Option<String>,
+    /// The application's Pydantic models, by JSON Schema.
+    pub(crate) classes: ApplicationTypes,
 }
 
 /// The manifest's `package.java`.
@@ -62,7 +85,7 @@ pub struct JavaPackage {
     pub name: Option<String>,
     /// The Java package that contains all generated classes.
     pub package: Option<String>,
-    /// The existing classes of Avro and Protobuf schemas, by their canonical names.
+    /// The existing classes of schemas, by their canonical names.
     pub classes: BTreeMap<SchemaId, Spanned<String>>,
     /// The artifacts that contain those classes.
     pub dependencies: Vec<JavaDependency>,
@@ -137,6 +160,21 @@ impl Topology {
     /// The manifest's `package`, which is empty if the key is absent.
     pub fn package(&self) -> &Package {
         &self.package
+    }
+
+    /// The entries of `package.rust.types`.
+    pub fn rust_types(&self) -> Option<&ApplicationTypes> {
+        self.package.rust.as_ref().map(|rust| &rust.types).filter(|types| !types.is_empty())
+    }
+
+    /// The entries of `package.rust.dependencies`.
+    pub fn rust_dependencies(&self) -> &[CrateDependency] {
+        self.package.rust.as_ref().map_or(&[], |rust| &rust.dependencies)
+    }
+
+    /// The entry of `package.python.classes` for a schema.
+    pub fn python_class(&self, schema: SchemaId) -> Option<&Spanned<String>> {
+        self.package.python.as_ref()?.classes.get(&schema)
     }
 
     /// The runtime, if it is a version or a Git revision. [`Topology::runtime`] cannot express those, and is then

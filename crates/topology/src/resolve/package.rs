@@ -1,13 +1,14 @@
 //! Resolves `package`.
 //!
 //! * [`notation`]: the rules for names and versions.
+//! * [`application`]: the application's own types.
 //! * [`runtime`]: the runtime that the packages depend on.
 
 mod notation;
+mod application;
 pub(super) mod runtime;
 
-use schema::avro::NamedKind;
-use schema::internal::CollectMap as _;
+use std::collections::BTreeSet;
 
 use super::contract::Contracts;
 use super::fields::{Field, Fields};
@@ -15,27 +16,39 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::package::{JAVA, PACKAGE, PYTHON, RUST};
-use crate::internal::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId, SchemaKind};
-use crate::source::Spanned;
+use crate::internal::ir::{JavaDependency, JavaPackage, Package, PythonPackage, RustPackage, SchemaId};
+use application::Bindable;
 
-/// Reads the `package` of the root manifest.
-pub(super) fn resolve(root: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings) -> Package {
+/// Reads the `package` of the root manifest. `keys` are the schemas of the topics' keys.
+pub(super) fn resolve(
+    root: &Fields<'_>,
+    contracts: &Contracts<'_>,
+    keys: &BTreeSet<SchemaId>,
+    findings: &mut Findings,
+) -> Package {
+    let bindable = Bindable { contracts, keys };
     let Some(fields) = section(root, "package", &PACKAGE, findings) else { return Package::default() };
     Package {
         declared: Some(fields.place),
         version: fields.get("version").and_then(|field| notation::VERSION.read(&field, findings)),
         license: notation::LICENSE.get(&fields, "license", findings),
-        rust: section(&fields, "rust", &RUST, findings).map(|fields| RustPackage {
-            declared: fields.place,
-            name: notation::CRATE_PREFIX.get(&fields, "name", findings),
-            registry: notation::REGISTRY.get(&fields, "registry", findings),
+        rust: section(&fields, "rust", &RUST, findings).map(|fields| {
+            let (types, dependencies) = bindable.rust(&fields, findings);
+            RustPackage {
+                declared: fields.place,
+                name: notation::CRATE_PREFIX.get(&fields, "name", findings),
+                registry: notation::REGISTRY.get(&fields, "registry", findings),
+                types,
+                dependencies,
+            }
         }),
         python: section(&fields, "python", &PYTHON, findings).map(|fields| PythonPackage {
             declared: fields.place,
             name: notation::DISTRIBUTION.get(&fields, "name", findings),
             module: notation::MODULE.get(&fields, "module", findings),
+            classes: bindable.python(&fields, findings),
         }),
-        java: section(&fields, "java", &JAVA, findings).map(|fields| java(&fields, contracts, findings)),
+        java: section(&fields, "java", &JAVA, findings).map(|fields| java(&fields, &bindable, findings)),
     }
 }
 
@@ -44,14 +57,13 @@ fn section<'t>(parent: &Fields<'t>, key: &str, shape: &Shape, findings: &mut Fin
     Fields::read(shape, None, field.key, field.value, findings)
 }
 
-fn java(fields: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings) -> JavaPackage {
-    let classes = fields.get("classes").and_then(|field| field.named_entries(findings)).unwrap_or_default();
+fn java(fields: &Fields<'_>, bindable: &Bindable<'_, '_>, findings: &mut Findings) -> JavaPackage {
     let mut java = JavaPackage {
         declared: fields.place,
         group: notation::GROUP.get(fields, "group", findings),
         name: notation::ARTIFACT.get(fields, "name", findings),
         package: notation::JAVA_PACKAGE.get(fields, "package", findings),
-        classes: classes.iter().filter_map(|entry| class(entry, contracts, findings)).collect_map(),
+        classes: bindable.java(fields, findings),
         dependencies: Vec::new(),
         spring_boot: fields.get("spring_boot").and_then(|field| field.flag(findings)).unwrap_or(false),
     };
@@ -61,30 +73,6 @@ fn java(fields: &Fields<'_>, contracts: &Contracts<'_>, findings: &mut Findings)
         java.dependencies.extend(next);
     }
     java
-}
-
-/// Reads an entry of `classes`.
-fn class(entry: &Field<'_>, contracts: &Contracts<'_>, findings: &mut Findings) -> Option<(SchemaId, Spanned<String>)> {
-    let name = notation::CLASS.read(entry, findings);
-    let id = contracts.declared.find_key(entry, findings)?.value;
-    let is_bindable = match contracts.schemas[id.index()].kind {
-        SchemaKind::Avro { root } => {
-            contracts.avro.wrapped(root).is_none() && matches!(contracts.avro.get(root).kind, NamedKind::Record(_))
-        }
-        SchemaKind::Protobuf { .. } => true,
-        SchemaKind::Json { .. } => false,
-    };
-    if !is_bindable {
-        let message = format!("schema `{}` cannot be bound to an existing class", entry.key_name());
-        findings.push(
-            Diagnostic::error("package::unbindable-schema", message)
-                .label(entry.key.location(), "neither an Avro record nor a Protobuf message")
-                .note("Only the classes of Avro records and Protobuf messages contain their schema and their encoding.")
-                .help("remove the entry, and use the generated class"),
-        );
-        return None;
-    }
-    Some((contracts.with_root(id, entry, findings)?, name?))
 }
 
 /// Reads an item of `dependencies`. `java` has the earlier ones.

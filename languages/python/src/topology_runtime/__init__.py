@@ -4,7 +4,7 @@ In reading order:
 
 * `version`: the generated packages that this runtime accepts.
 * `errors`, `values`, `message`: what handlers raise, and the types that they receive.
-* `schema`, `avro`, `json_schema`, `protobuf_files`, `protobuf`: the encoding of values.
+* `schema`, `avro`, `json_schema`, `model_schema`, `protobuf_files`, `protobuf`: the encoding of values.
 * `variables`, `http`, `tokens`, `registry`, `logs`, `config`: the `TOPOLOGY_*` variables, logins and client properties.
 * `topic`: the binding of a topic, which also works with a bare client.
 * `service`, `metrics`, `status`, `listener`, `host`, `probes`: the state of services, and its HTTP routes.

@@ -67,6 +67,9 @@ class Schema(ABC):
         Raises `DecodeError` if none of these payloads can be read.
         """
 
+    def load(self) -> None:  # noqa: B027
+        """Imports what its encoders and decoders need. Raises `ServiceError` if that fails."""
+
     def key_encoder(self, frame: bytes) -> Callable[[Any], bytes]:
         """As `encoder`, with exactly the bytes of a Rust service, because they select the partition."""
         return self.encoder(frame)

@@ -8,18 +8,21 @@ import struct
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeAlias, TypeVar
+from dataclasses import dataclass, replace
+from typing import Any, Generic, Literal, TypeAlias, TypeVar, cast, overload
 
 from .config import MAX_MESSAGE_BYTES, Config
 from .errors import DecodeError, EncodeError, RegistryError
 from .id_header import NAMES, display_id, prefix_of
+from .json_schema import JsonSchema
 from .message import HeaderList, Headers, Record, header_list, headers_of
+from .model_schema import ModelSchema
 from .registry import NotFoundError, Registry
 from .schema import FRAME_LENGTH, Schema, WriterSchema, instance_of, int32, int64, mistyped
 
 K = TypeVar("K")
 V = TypeVar("V")
+M = TypeVar("M")
 
 Format: TypeAlias = Literal["nothing", "bytes", "string", "int", "long", "double"] | list[tuple[str, Schema]] | Schema
 """A built-in encoding, the allowed schemas with their subjects, or the schema of records without a schema id."""
@@ -55,6 +58,20 @@ class Topic(Generic[K, V]):
     def bind(self, config: Config) -> "Binding[K, V]":
         """The name and the encodings of this topic in an environment. Keep the result: it caches schemas."""
         return Binding(self, config.topic_prefix(self.name), config.registry, config.key_versions.get(self.name))
+
+    @overload
+    def with_value_class(self, model: type[M]) -> "Topic[K, M]": ...
+    @overload
+    def with_value_class(self, model: object) -> "Topic[K, Any]": ...
+    def with_value_class(self, model: object) -> "Topic[K, Any]":
+        """This topic with a Pydantic model, or a union of models, for its values. They must have one JSON Schema."""
+        schemas = [it for _, it in self.value] if isinstance(self.value, list) else [self.value]
+        generated = schemas[0].generated if isinstance(schemas[0], ModelSchema) else schemas[0]
+        if len(schemas) > 1 or not isinstance(generated, JsonSchema):
+            raise TypeError(f"cannot bind a class to the values of topic `{self.name}`: they need one JSON Schema")
+        schema = ModelSchema(generated, model)
+        value: Format = [(self.value[0][0], schema)] if isinstance(self.value, list) else schema
+        return cast("Topic[K, Any]", replace(self, value=value))
 
     def __repr__(self) -> str:
         return f"Topic({self.name!r})"
@@ -138,6 +155,8 @@ class Codec:
         self._is_nullable = is_nullable or format_ == "nothing"
         registered = [] if isinstance(format_, str | Schema) else format_
         self.schemas = [(_prefixed(prefix, subject), it) for subject, it in registered]
+        for schema in [format_] if isinstance(format_, Schema) else [it for _, it in registered]:
+            schema.load()
         self._is_nullable |= any(schema.is_nullable for _, schema in self.schemas)
         self.version: int | None = None
         """The registered version whose id is written in place of the schema's own."""
@@ -312,7 +331,8 @@ class _TypeHeaderCodec(Codec):
 
 def _index_of(schemas: Sequence[Schema], value: Any) -> int:
     """The position of a value's schema."""
-    candidates = [it for it in schemas if it.python_type and isinstance(value, it.python_type)]
+    candidates = [it for it in schemas if it.python_type is type(value)]
+    candidates = candidates or [it for it in schemas if it.python_type and isinstance(value, it.python_type)]
     candidates = candidates or [it for it in schemas if len(schemas) == 1 or not it.python_type]
     if len(candidates) > 1:
         candidates = [it for it in candidates if _accepts(it, value)]

@@ -52,6 +52,12 @@ pub(super) const CRATE_PREFIX: Notation = Notation {
     is_reserved: |text| ["topology", "topology-client"].contains(&normalized(text).as_str()),
 };
 
+pub(super) const RUST_TYPE: Notation = Notation::new(
+    "the path of a Rust type",
+    "the path with its crate and without type arguments, such as `shop_model::Event`",
+    |text| text.contains("::") && consists_of(text, "_:#") && syn::parse_str::<syn::Path>(text).is_ok(),
+);
+
 pub(super) const DISTRIBUTION: Notation = Notation {
     noun: "the name of a Python distribution",
     form: "letters and digits, separated by `-`, `_` or `.`, such as `acme-shop`",
@@ -64,6 +70,11 @@ pub(super) const MODULE: Notation = Notation {
     is_valid: |text| is_identifier(text) && !has_word(PYTHON_KEYWORDS, text),
     is_reserved: |text| text == "topology_runtime" || text.starts_with("__") || has_word(PYTHON_MODULES, text),
 };
+
+pub(super) const PYTHON_CLASS: Notation =
+    Notation::new("the full name of a Python class", "the module and the name, such as `app.models.Event`", |text| {
+        text.contains('.') && text.split('.').all(MODULE.is_valid)
+    });
 
 pub(super) const GROUP: Notation = Notation {
     noun: "a Maven group",
@@ -125,6 +136,12 @@ impl Notation {
         findings.push(field.point(finding, "this value"));
         None
     }
+}
+
+/// Whether this is the name of a crate, and not of one that the events crate already depends on.
+pub(super) fn is_free_crate(name: &str) -> bool {
+    let taken = ["prost", "prost-types", "serde", "serde-json", "topology-codec"];
+    is_name(name, "-_") && !taken.contains(&normalized(name).as_str())
 }
 
 /// Splits `GROUP:ARTIFACT:VERSION`.

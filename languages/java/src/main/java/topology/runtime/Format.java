@@ -56,6 +56,9 @@ public final class Format<T> {
     /** Empty for a format without a schema. */
     private final Supplier<List<Alternative<T, ?>>> alternatives;
 
+    /** The type of JSON without a schema id. */
+    private final @Nullable SchemaType<T> plainJson;
+
     final boolean isNullable;
 
     private Format(Function<Side, Codec<T>> codec) {
@@ -63,6 +66,15 @@ public final class Format<T> {
     }
 
     private Format(Function<Side, Codec<T>> codec, Supplier<List<Alternative<T, ?>>> alternatives, boolean isNullable) {
+        this(codec, alternatives, null, isNullable);
+    }
+
+    private Format(
+            Function<Side, Codec<T>> codec,
+            Supplier<List<Alternative<T, ?>>> alternatives,
+            @Nullable SchemaType<T> plainJson,
+            boolean isNullable) {
+        this.plainJson = plainJson;
         this.codec = codec;
         this.alternatives = alternatives;
         this.isNullable = isNullable;
@@ -81,10 +93,13 @@ public final class Format<T> {
     /** A JSON document without a schema id, which needs no registry. */
     public static <T> Format<T> plainJson(SchemaType<T> type) {
         byte[] noPrefix = {};
-        SchemaType<T> keyType = type.forKeys();
-        Format<T> keys = plain(key -> asInConnect(keyType.write(noPrefix, key)), bytes -> keyType.read(bytes, 0));
-        Format<T> values = plain(value -> type.write(noPrefix, value), bytes -> type.read(bytes, 0));
-        return new Format<>(side -> (side.isKey() ? keys : values).bind(side));
+        Function<Side, Codec<T>> codec = side -> {
+            SchemaType<T> own = side.isKey() ? type.forKeys() : type;
+            Function<T, byte[]> encoder = value -> own.write(noPrefix, value);
+            return new Codec.Plain<>(
+                    side.isKey() ? encoder.andThen(Format::asInConnect) : encoder, bytes -> own.read(bytes, 0));
+        };
+        return new Format<>(codec, List::of, type, false);
     }
 
     /** A Protobuf message without a schema id and message indexes, which needs no registry. */
@@ -100,7 +115,7 @@ public final class Format<T> {
 
     /** This format, or null: a null key, or the tombstone of a compacted topic. */
     public Format<T> orNull() {
-        return new Format<>(codec, alternatives, true);
+        return new Format<>(codec, alternatives, plainJson, true);
     }
 
     /** These JSON Schemas without a schema id. The first constant header of the topic names the schema of a value. */
@@ -123,6 +138,10 @@ public final class Format<T> {
 
     /** {@code what} names the keys or the values of a topic, for errors. */
     <C> Format<C> withClass(Class<C> type, String what) {
+        if (plainJson != null) {
+            Format<C> bound = plainJson(plainJson.withClass(type));
+            return isNullable ? bound.orNull() : bound;
+        }
         List<Alternative<T, ?>> alternatives = this.alternatives.get();
         if (alternatives.size() != 1) {
             String reason = alternatives.isEmpty()

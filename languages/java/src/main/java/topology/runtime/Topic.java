@@ -95,7 +95,7 @@ public final class Topic<K, V> {
     }
 
     /**
-     * As {@link #withKeyClass}, for the values.
+     * As {@link #withKeyClass}, for the values. With a JSON Schema, it is a class that Jackson reads and writes.
      *
      * @throws IllegalArgumentException unless the values have one schema, which is that of the class
      */

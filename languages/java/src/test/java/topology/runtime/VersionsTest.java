@@ -32,7 +32,7 @@ class VersionsTest {
             "org/apache/kafka/clients/(admin|consumer|producer)",
             "org/apache/kafka/common(/(errors|header|serialization|security/auth|security/oauthbearer))?",
             "org/apache/avro(/generic|/io|/specific)?",
-            "com/fasterxml/jackson/(core|core/io|databind|databind/node)",
+            "com/fasterxml/jackson/(core|core/io|databind|databind/exc|databind/node)",
             "com/google/protobuf",
             "com/sun/net/httpserver",
             "org/jspecify/annotations",

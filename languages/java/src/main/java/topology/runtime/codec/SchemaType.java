@@ -23,15 +23,12 @@ public interface SchemaType<T> {
     }
 
     /**
-     * The same schema and bytes, with an existing {@code SpecificRecord} or protoc class for the values.
+     * The same schema, with an existing {@code SpecificRecord}, protoc or Jackson class for the values.
      *
      * @throws IllegalArgumentException if the class has another schema
      */
     default <C> SchemaType<C> withClass(Class<C> type) {
-        if (contract().kind() != Contract.Kind.AVRO) {
-            throw new ClassCheck(contract(), type).refusal("only Avro and Protobuf schemas can have an existing class");
-        }
-        return new SpecificType<>(this, type);
+        return contract().kind() == Contract.Kind.JSON ? new JacksonType<>(this, type) : new SpecificType<>(this, type);
     }
 
     /** The type of an Avro schema. */
