@@ -102,7 +102,8 @@ fn orphans(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Orp
 /// Fails unless the manifest says whether a service resumes from the offsets of the service whose code it has.
 fn require_offsets_decision(service: &Service, here: &OrphanedPackage) -> Result<(), Failure> {
     let earlier = here.names.service();
-    let has_new_group = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
+    let has_new_group =
+        service.membership().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
     if !has_new_group {
         return Ok(());
     }

@@ -50,6 +50,14 @@ impl Consumer {
         self
     }
 
+    /// Gives this instance the records of all partitions. It joins no group and commits nothing, so every run begins
+    /// at its [`start`](Self::start). It is ready once it has processed the records that existed then.
+    #[must_use]
+    pub fn broadcast(mut self) -> Self {
+        self.application.is_broadcast = true;
+        self
+    }
+
     /// Writes dead letters with the partitioner and the codec of `topic`, which [`Self::failure_topics`] names.
     #[must_use]
     pub fn dead_letter_topic(mut self, topic: Topic<Bytes, Bytes>) -> Self {
@@ -227,6 +235,7 @@ impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         output.clear();
+        raw.require_declared_type(&self.schemas)?;
         let message = raw.decode(&self.topic, &self.schemas)?;
         {
             let position = RecordPosition { topic: message.topic, partition: raw.partition, offset: raw.offset };
@@ -294,6 +303,7 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
         output: &mut Output,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
+        raw.require_declared_type(&self.schemas)?;
         self.process_batch(std::slice::from_ref(raw), context, output, acks).await
     }
 }

@@ -4,6 +4,7 @@
 
 mod abandoned_offsets;
 mod applications;
+mod broadcast;
 mod checkouts;
 mod cluster;
 mod commands;

@@ -9,6 +9,7 @@ mod relay;
 pub(crate) mod tampering;
 
 mod batches;
+mod broadcasts;
 #[cfg(feature = "tls")]
 pub(crate) mod credentials;
 mod delivery;
@@ -22,6 +23,7 @@ mod outages;
 mod prefetching;
 mod shutdown;
 mod stalls;
+mod unknown_types;
 
 use std::panic::UnwindSafe;
 
@@ -38,6 +40,9 @@ macro_rules! scenarios {
 /// `tests/tiers.txt` selects a scenario by its first word.
 const SCENARIOS: &[Scenario] = scenarios! {
     batches::batches_wait_until_they_are_full_or_due,
+    broadcasts::broadcasts_reach_every_instance_on_apache_kafka,
+    broadcasts::broadcasts_reach_every_instance_on_the_embedded_cluster,
+    broadcasts::broadcasts_follow_compacted_and_recreated_topics_with_derived_acls,
     #[cfg(feature = "tls")]
     credentials::credentials_rotate_without_a_restart,
     delivery::kills_lose_and_reorder_nothing_on_apache_kafka,
@@ -65,6 +70,8 @@ const SCENARIOS: &[Scenario] = scenarios! {
     stalls::lasting_stalls_restart_nothing_that_a_restart_cannot_help,
     stalls::lasting_outages_after_a_rebalance_restart_nothing,
     stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
+    unknown_types::unknown_types_are_ignored_and_failures_are_not,
+    unknown_types::unknown_types_leave_a_batch_whole_and_wait_for_the_registry,
 };
 
 /// The name and the function of a test for each scenario and subject.

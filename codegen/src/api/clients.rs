@@ -14,7 +14,8 @@ pub(super) fn add(surface: &mut Surface, topology: &Topology, types: &Types<'_>)
     }
     let mut used = BTreeSet::new();
     for service in types.ecosystem.services(topology) {
-        used.extend(service.reads_as_group().chain(service.writes()).map(|topic| topic.value));
+        let broadcast = service.reads().filter(|_| service.is_broadcast());
+        used.extend(service.reads_as_group().chain(broadcast).chain(service.writes()).map(|topic| topic.value));
         add_service(surface, topology, service);
     }
     for (id, topic) in topology.topics() {

@@ -6,7 +6,7 @@ use std::num::NonZeroU32;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::internal::ir::{Assignor, Consumer, InheritedHeaders, Reading, Service, TopicId};
+use topology::internal::ir::{Assignor, Consumer, InheritedHeaders, Reading, Service, TopicId, TypeSource};
 
 use super::names::Names;
 use super::parameter::Parameter;
@@ -32,16 +32,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &
     let output = (!consumer.produces.is_empty()).then(|| preamble::output_type(&service.name));
     let methods = topics.iter().map(|topic| method(names, *topic, consumer, output.as_ref()));
     let route_types = routes::types(names, consumer);
-    let routes = topics.iter().zip(&route_types).map(|(topic, route)| {
-        let constant = names.constant(*topic);
-        match consumer.batch {
-            None => quote!(.handler(topics::#constant, routes::#route(Arc::clone(&handler)))),
-            Some(max_records) => {
-                let max_records = record_limit(max_records);
-                quote!(.batch_handler(topics::#constant, #max_records, routes::#route(Arc::clone(&handler))))
-            }
-        }
-    });
+    let routes = topics.iter().zip(&route_types).map(|(topic, route)| subscription(names, consumer, *topic, route));
     let sinks: BTreeSet<TopicId> = consumer.produces.iter().map(|topic| topic.value).collect();
     let sinks = sinks.into_iter().map(|topic| names.constant(topic));
     let output = output.as_ref().map(|output| output_definition(names, service, consumer, output));
@@ -60,6 +51,11 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &
     });
     let assignor = assignor(consumer);
     let inherited_headers = inherited_headers(names, consumer);
+    let (broadcast, commit_doc) = if consumer.is_broadcast {
+        (Some(quote!(.broadcast())), " Every instance gets all records, and commits no offsets.")
+    } else {
+        (None, " A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.")
+    };
     let order_doc = match consumer.concurrency {
         Some(records) => {
             format!(" Up to {records} records are handled concurrently; records with the same key stay in order.")
@@ -92,7 +88,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &
         #[doc = #trait_doc]
         #[doc = ""]
         #[doc = #order_doc]
-        #[doc = " A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered."]
+        #[doc = #commit_doc]
         #[doc = ""]
         #[doc = #error_doc]
         pub trait #handler: Send + Sync + 'static {
@@ -110,6 +106,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &
         pub fn consumer(handler: impl #handler) -> Consumer {
             let handler = Arc::new(handler);
             Consumer::new(SERVICE, #group)
+                #broadcast
                 .start(#start)
                 .on_error(#on_error)
                 #guarantee
@@ -122,6 +119,23 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer, example: &
                 #inherited_headers
                 #(#routes)*
                 #(.sink(topics::#sinks))*
+        }
+    }
+}
+
+/// The builder call that passes a topic to its handler.
+fn subscription(names: &Names<'_>, consumer: &Consumer, topic: TopicId, route: &Ident) -> TokenStream {
+    let constant = names.constant(topic);
+    let source = consumer.ignores_unknown_types.and_then(|_| names.topology.type_source(&names.topology[topic]));
+    let filter = source.map(|source| match source {
+        TypeSource::SchemaId => quote!(.ignoring_unknown_schemas()),
+        TypeSource::Header(name) => quote!(.ignoring_unknown_header(#name)),
+    });
+    match consumer.batch {
+        None => quote!(.handler(topics::#constant #filter, routes::#route(Arc::clone(&handler)))),
+        Some(max_records) => {
+            let max_records = record_limit(max_records);
+            quote!(.batch_handler(topics::#constant #filter, #max_records, routes::#route(Arc::clone(&handler))))
         }
     }
 }

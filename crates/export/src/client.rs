@@ -78,8 +78,8 @@ fn own_failure_topics(topology: &Topology, service: &Service) -> Vec<(&'static s
 pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String, String)> {
     let config = |properties: Vec<Property>| object(properties).to_string();
     let mut variables = vec![("SERVICE", service.name.to_string())];
-    if let Some(group) = service.group() {
-        variables.push(("GROUP_ID", group.to_string()));
+    variables.extend(service.group().map(|group| ("GROUP_ID", group.to_string())));
+    if needs_client(Role::Consumer, service) {
         variables.push(("INPUT_TOPICS", topic_names(topology, service.reads()).join(",")));
         variables.push(("CONSUMER_CONFIG", config(consumer(service, Assignor::as_str))));
     }

@@ -18,6 +18,13 @@ const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
           runbook_url: "docs/guides/troubleshooting.md#a-service-exits"
 "#;
 
+/// The condition of [`RECORDS_WAITING`], and that for a broadcast consumer, whose instances report their lag.
+const GROUP_AGE: &str = r#"topology_consumer_group_oldest_seconds{group_id="GROUP"} > 300"#;
+const INSTANCE_AGE: &str = concat!(
+    r#"max by (job, instance) (topology_consumer_lag_seconds{topic=~"TOPICS"}) > 300"#,
+    r#" and on (job, instance) topology_service_ready{topology="TOPOLOGY",name="SERVICE"}"#
+);
+
 /// The alert rule for the group of each service. The console also reports the groups of other applications.
 const RECORDS_WAITING: &str = r#"      - alert: RecordsWaiting
         expr: topology_consumer_group_oldest_seconds{group_id="GROUP"} > 300
@@ -127,6 +134,11 @@ fn alerts(topology: &Topology) -> String {
     let scraped = topology.services.iter().filter(|service| service.serves_metrics());
     let down = scraped.clone().flat_map(|host| topology.with_guests(host)).map(|service| rule(SERVICE_DOWN, service));
     let waiting = topology.deployed_services().flat_map(|host| topology.with_guests(host)).filter_map(|service| {
+        if service.is_broadcast() && topology.host(service).unwrap_or(service).serves_metrics() {
+            let topics: Vec<&str> = service.reads().map(|topic| topology[topic.value].name.as_str()).collect();
+            let text = rule(&RECORDS_WAITING.replace(GROUP_AGE, INSTANCE_AGE), service);
+            return Some(text.replacen("\"TOPICS\"", &json!(topics.join("|")).to_string(), 1));
+        }
         let group = json!(service.group()?.as_str()).to_string();
         Some(rule(RECORDS_WAITING, service).replacen("\"GROUP\"", &group, 1))
     });

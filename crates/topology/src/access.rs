@@ -145,6 +145,11 @@ fn add_service(collector: &mut Collector<'_, '_>) {
         ServiceKind::Producer(_) if service.package_language().is_some() => {}
         ServiceKind::Producer(producer) => add_command_sender(collector, producer),
         ServiceKind::Processor(processor) => reads(collector, &processor.reading),
+        // librdkafka looks up the coordinator of its `group.id` even if it joins no group.
+        ServiceKind::Consumer(consumer) if consumer.is_broadcast => {
+            let right = Right::group(Operation::Describe, &consumer.reading.group);
+            collector.needs(right, "looks up a coordinator, but joins no group", service.declared);
+        }
         ServiceKind::Consumer(consumer) => reads(collector, &consumer.reading),
     }
 }

@@ -343,7 +343,7 @@ impl Builder<'_> {
         };
         let mut values =
             vec![process, self.setting("principal", principal, origin(&|own| location(own.principal.as_ref())))];
-        if let Some(reading) = service.reading() {
+        if let Some(reading) = service.membership() {
             let origin = reading.group_named.map(|at| (Layer::Declaration, at));
             values.push(self.setting("group", reading.group.as_str(), origin));
         }

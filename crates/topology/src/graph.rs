@@ -283,11 +283,12 @@ fn topic_id(id: TopicId) -> String {
 fn services(topology: &Topology) -> Vec<Node> {
     let ids = service_ids(topology);
     let node = |(service, id): (&Service, String)| {
+        let noun = if service.is_broadcast() { "broadcast consumer" } else { service.noun() };
         let about = match service.instances.get() {
-            _ if let Some(host) = topology.host(service) => format!("{} in {}", service.noun(), host.name),
-            _ if service.is_external() => format!("external {}", service.noun()),
-            1 => service.noun().to_owned(),
-            instances => format!("{}, {instances} instances", service.noun()),
+            _ if let Some(host) = topology.host(service) => format!("{noun} in {}", host.name),
+            _ if service.is_external() => format!("external {noun}"),
+            1 => noun.to_owned(),
+            instances => format!("{noun}, {instances} instances"),
         };
         node(id, kind(service), service.name.as_str(), about)
     };

@@ -58,6 +58,7 @@ mod policy;
 mod delegation;
 mod access;
 mod package;
+mod broadcast;
 mod budget;
 mod price;
 mod damage;

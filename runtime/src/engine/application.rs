@@ -125,6 +125,7 @@ pub(crate) struct DeclaredPending {
 pub(crate) struct Application<R = TaskResources> {
     pub(crate) info: ServiceInfo,
     pub(crate) group: &'static str,
+    pub(crate) is_broadcast: bool,
     pub(crate) start: Start,
     pub(crate) assignor: Assignor,
     pub(crate) inheritance: HeaderInheritance,
@@ -169,6 +170,7 @@ impl<R: Clone> Application<R> {
         Self {
             info,
             group: prefix::name(group),
+            is_broadcast: false,
             start: Start::default(),
             assignor: Assignor::default(),
             inheritance: HeaderInheritance::default(),
@@ -275,6 +277,10 @@ impl<R: Clone> Application<R> {
         metadata: OffsetMetadata,
         service: &Service,
     ) -> Result<Membership, ServiceError> {
+        if self.is_broadcast && self.exactly_once {
+            let record = "a broadcast consumer commits no offsets, so it cannot be exactly-once".to_owned();
+            return Err(ServiceError::Record { record, help: "remove `broadcast` or `exactly_once`".to_owned() });
+        }
         let inputs = self.inputs.iter().map(|schemas| schemas.topic);
         let offset_metadata = Arc::new(MemberMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
         let begin = |producer| {
@@ -285,6 +291,7 @@ impl<R: Clone> Application<R> {
         let failure_router = |producer| FailureRouter::new(self.failure_topics, producer, self.info.name);
         Ok(Membership {
             group: self.group,
+            is_broadcast: self.is_broadcast,
             start: self.start,
             assignor: self.assignor,
             on_error: self.on_error,

@@ -37,6 +37,8 @@ pub(crate) enum Failure {
     CorruptPack(PackError),
     /// Not yet a failure: the writer schema must be fetched from the registry first.
     UnknownSchema { schemas: Arc<SideSchemas>, id: u32 },
+    /// Neither a failure nor a success: the consumer ignores the record, because its type is not declared.
+    UnknownType,
     /// Application code returned an error.
     Handler(HandlerError),
     /// Application code panicked.
@@ -80,7 +82,7 @@ impl Failure {
     /// Whether a retry of the same record can succeed.
     pub(crate) fn is_retryable(&self) -> bool {
         match self {
-            Self::Undecodable { .. } | Self::CorruptPack(_) => false,
+            Self::Undecodable { .. } | Self::CorruptPack(_) | Self::UnknownType => false,
             Self::UnknownSchema { .. } | Self::Panicked(_) | Self::DeadlineExceeded(_) => true,
             Self::Handler(error) => error.is_retryable(),
             Self::Timer { cause, .. } | Self::Due { cause, .. } => cause.is_retryable(),
@@ -102,6 +104,7 @@ impl Failure {
             Self::Undecodable { .. }
             | Self::CorruptPack(_)
             | Self::UnknownSchema { .. }
+            | Self::UnknownType
             | Self::Panicked(_)
             | Self::DeadlineExceeded(_) => true,
         }
@@ -120,6 +123,7 @@ impl fmt::Display for Failure {
             Self::Undecodable { side, cause } => write!(f, "its {side} cannot be decoded: {}", Chain(cause)),
             Self::CorruptPack(error) => write!(f, "it is {error}"),
             Self::UnknownSchema { schemas, id } => write!(f, "schema id {id} of {} is not known yet", schemas.name()),
+            Self::UnknownType => f.write_str("its type is not declared"),
             Self::Handler(error) => write!(f, "{error}"),
             Self::Panicked(message) => write!(f, "the handler {message}"),
             Self::DeadlineExceeded(deadline) => write!(f, "the handler exceeded its deadline of {deadline:?}"),

@@ -191,6 +191,17 @@ impl<'a> RawRecord<'a> {
         })
     }
 
+    /// Fails with [`Failure::UnknownType`] if the consumer ignores this record, whose key may then have any schema.
+    #[inline]
+    pub(crate) fn require_declared_type(&self, schemas: &TopicSchemas) -> Result<(), Failure> {
+        let Some(value) = self.value.filter(|_| schemas.value.has_type_filter()) else { return Ok(()) };
+        match schemas.value.ignores(value, |name| self.header(name)) {
+            Ok(false) => Ok(()),
+            Ok(true) => Err(Failure::UnknownType),
+            Err(cause) => Err(failure(Side::Value, &schemas.value, cause)),
+        }
+    }
+
     /// The key or the value with its schema id or its type as a prefix, if the record has that in a header.
     #[inline]
     pub(crate) fn prefixed<F: Format>(&self, side: Side, schemas: &SideSchemas) -> Option<Vec<u8>> {

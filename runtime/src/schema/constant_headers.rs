@@ -31,6 +31,11 @@ impl ConstantHeaders {
         schema.and_then(|index| self.by_schema.get(index)).map_or(&[], Vec::as_slice)
     }
 
+    /// Whether a schema has this header.
+    pub(super) fn declares(&self, name: &str, text: &[u8]) -> bool {
+        self.by_schema.iter().flatten().any(|header| *header == (name.as_bytes(), Some(text)))
+    }
+
     fn type_header(&self) -> &'static str {
         self.declared.first().and_then(|headers| headers.first()).map_or("", |(name, _)| name)
     }

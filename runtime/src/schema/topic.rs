@@ -13,6 +13,13 @@ use super::prefix;
 
 pub use wire::{Compression, Partitioner};
 
+/// What names the type of a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TypeSource {
+    SchemaId,
+    Header(&'static str),
+}
+
 /// A topic whose keys are written as `K` and whose values as `V`.
 ///
 /// ```
@@ -37,6 +44,7 @@ pub struct Topic<K: Format, V: Format> {
     pub(super) compression: Option<Compression>,
     pub(super) headers: super::constant_headers::Declared,
     pub(crate) has_original_values: bool,
+    pub(super) type_source: Option<TypeSource>,
     pub(super) null_key: Option<&'static [u8]>,
     pub(super) null_value: Option<&'static [u8]>,
     formats: PhantomData<fn() -> (K, V)>,
@@ -59,6 +67,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression: None,
             headers: &[],
             has_original_values: false,
+            type_source: None,
             null_key: None,
             null_value: None,
             formats: PhantomData,
@@ -160,6 +169,19 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { has_original_values: true, ..self }
     }
 
+    /// Makes a consumer ignore the values whose schema has the format of one of the topic's, but another name.
+    #[must_use]
+    pub const fn ignoring_unknown_schemas(self) -> Self {
+        Self { type_source: Some(TypeSource::SchemaId), ..self }
+    }
+
+    /// Makes a consumer ignore the records in which the header `name` has a value that is not among the
+    /// [topic's headers](Self::with_headers).
+    #[must_use]
+    pub const fn ignoring_unknown_header(self, name: &'static str) -> Self {
+        Self { type_source: Some(TypeSource::Header(name)), ..self }
+    }
+
     /// The same topic of plain JSON keys, for a reader that relies on their partitions.
     #[must_use]
     pub const fn with_exact_keys(self) -> Topic<ExactKey<K::Value>, V>
@@ -184,6 +206,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression,
             headers,
             has_original_values,
+            type_source,
             null_key,
             null_value,
             formats: _,
@@ -201,6 +224,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression,
             headers,
             has_original_values,
+            type_source,
             null_key,
             null_value,
             formats: PhantomData,

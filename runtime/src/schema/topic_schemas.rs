@@ -5,6 +5,7 @@
 
 mod partitioning;
 mod root;
+mod unknown_types;
 
 use std::collections::HashMap;
 use std::fmt;
@@ -25,6 +26,7 @@ use super::resolution::{self, Plan, Resolution, ResolutionError};
 use super::topic::{Compression, Partitioner, Topic};
 
 pub(crate) use partitioning::Partitioning;
+use unknown_types::TypeFilter;
 
 const MAGIC: u8 = 0;
 /// The length of the magic byte and the schema id.
@@ -108,6 +110,8 @@ pub(crate) enum SchemaMapping {
     Resolve(usize, Plan),
     /// The message indexes in each payload identify its Protobuf message.
     Messages(Outline),
+    /// The writer schema is that of another type with this name, which the consumer ignores.
+    Undeclared(String),
     /// The writer schema is incompatible.
     Refused(Arc<ResolutionError>),
     /// The id was not registered. The registry may be queried again after this instant.
@@ -122,6 +126,9 @@ impl SchemaMapping {
 
     /// Decides how records with this writer schema are read as one of the schemas of `side`.
     pub(crate) fn of(side: &SideSchemas, writer: &WriterSchema) -> Self {
+        if let Some(name) = side.undeclared_name(writer) {
+            return Self::Undeclared(name);
+        }
         let Some(number) = side.contract_for(writer) else {
             let found = writer.record_name().map_or_else(String::new, |name| format!(" `{name}`"));
             let what = format!("{}{found} does not match {}", writer.kind, side.expected());
@@ -146,6 +153,7 @@ impl fmt::Display for SchemaMapping {
             Self::Same(_) => f.write_str("it has the same encoding as the reader schema"),
             Self::Resolve(..) => f.write_str("it is resolved to the reader schema"),
             Self::Messages(_) => f.write_str("its messages are matched by name"),
+            Self::Undeclared(name) => write!(f, "its type `{name}` is not declared"),
             Self::Refused(reason) => write!(f, "it cannot be read: {reason}"),
             Self::Unregistered { .. } => f.write_str("it is not in the registry"),
         }
@@ -161,6 +169,8 @@ pub struct SideSchemas {
     /// The Avro encoding that a null payload stands for, if any.
     null: Option<&'static [u8]>,
     pub(crate) headers: ConstantHeaders,
+    /// Set if a consumer ignores the values of undeclared types.
+    type_filter: Option<TypeFilter>,
     readings: RwLock<HashMap<u32, Arc<SchemaMapping>>>,
 }
 
@@ -204,7 +214,8 @@ impl SideSchemas {
         let subject = |number: usize| subjects.get(number).map_or_else(|| name.clone(), ToString::to_string);
         let registered = contracts.iter().enumerate();
         let registered = registered.map(|(number, contract)| Registered::new(subject(number), contract)).collect();
-        Self { name, registered, null: None, headers: ConstantHeaders::default(), readings: RwLock::default() }
+        let (headers, readings) = (ConstantHeaders::default(), RwLock::default());
+        Self { name, registered, null: None, headers, type_filter: None, readings }
     }
 
     /// Pins the keys to a version, which is possible only if they have one schema.
@@ -310,6 +321,10 @@ impl SideSchemas {
                 Err(Undecodable::UnknownId(id))
             }
             Some(SchemaMapping::Unregistered { .. }) => Err(Undecodable::UnregisteredId(id)),
+            Some(SchemaMapping::Undeclared(name)) => {
+                let reason = Arc::new(ResolutionError::Mismatch(format!("it is `{name}`")));
+                Err(Undecodable::Unresolvable { id, reader: self.expected(), reason })
+            }
             Some(SchemaMapping::Refused(reason)) => {
                 Err(Undecodable::Unresolvable { id, reader: self.expected(), reason: Arc::clone(reason) })
             }
@@ -404,6 +419,7 @@ impl TopicSchemas {
             ),
             value: Arc::new(SideSchemas {
                 headers: ConstantHeaders::new(topic.headers),
+                type_filter: topic.type_source.map(|source| TypeFilter::new(source, V::CONTRACTS)),
                 ..side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)
             }),
             partitioning: Arc::new(Partitioning::new(subjects(topic.partitioning_subjects()), topic.partitioner)),

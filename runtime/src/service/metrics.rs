@@ -50,6 +50,7 @@ pub(crate) struct ConsumedTopic {
     failed: AtomicU64,
     retried: AtomicU64,
     skipped: AtomicU64,
+    ignored: AtomicU64,
     postponed: AtomicU64,
     dead: AtomicU64,
     lost: AtomicU64,
@@ -174,6 +175,11 @@ impl ConsumedTopic {
 
     pub(crate) fn skipped(&self) {
         self.skipped.fetch_add(1, Relaxed);
+    }
+
+    /// Counts records of undeclared types.
+    pub(crate) fn ignored(&self, records: u64) {
+        self.ignored.fetch_add(records, Relaxed);
     }
 
     pub(crate) fn has_skipped(&self) -> bool {

@@ -55,6 +55,7 @@ consumers:
     <inherit_headers: [tenant]|>
     on_error: { retry_topics: [1m], then: dead_letter }
     <internal_topics: { dead_letter: { retention: 3d } }|>
+  wardens: { topics: [seats], language: python<, broadcast: true|><, unknown_types: ignore|> }
 processors:
   door:
     flow:

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use topology::internal::ir::{
     self, Assignor, FailureRole, Guarantee, InheritedHeaders, OnError, ServiceKind, Setting, Start, Topology,
+    TypeSource,
 };
 
 use crate::internal::languages::layout;
@@ -57,6 +58,10 @@ pub struct Consuming<'t> {
     pub assignor: Option<Assignor>,
     /// The headers that its output inherits besides the trace context; `None` for all, or if it has no output.
     pub inherited_headers: Option<&'t [String]>,
+    /// Whether every instance reads all partitions, without joining `group`.
+    pub is_broadcast: bool,
+    /// Those of `reads` in which it ignores undeclared types, each with what names the type of a value.
+    pub type_filters: Vec<(usize, TypeSource<'t>)>,
 }
 
 impl<'t> Service<'t> {
@@ -86,7 +91,12 @@ impl<'t> Consuming<'t> {
                 FailureRole::DeadLetters => dead_letters = Some(name.to_string()),
             }
         }
+        let filtered = consumer.topics.iter().filter(|_| consumer.ignores_unknown_types.is_some());
+        let type_filters =
+            filtered.filter_map(|it| Some((it.value.index(), topology.type_source(&topology[it.value])?)));
         Self {
+            is_broadcast: consumer.is_broadcast,
+            type_filters: type_filters.collect(),
             reads: consumer.topics.iter().map(|topic| topic.value.index()).collect(),
             group: reading.group.as_str(),
             start: reading.start,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use topology::internal::ir::{Setting, SettingKind, Start, Then};
+use topology::internal::ir::{Setting, SettingKind, Start, Then, TypeSource};
 
 use super::names;
 use super::packages::{Claim, Packages};
@@ -150,6 +150,13 @@ impl Generator<'_> {
         calls.extend(consumer.assignor.map(|assignor| format!("assignor({})", literal(assignor.as_str()))));
         let inherited = consumer.inherited_headers.map(|names| list(names.iter().map(|name| literal(name))));
         calls.extend(inherited.map(|names| format!("inheritHeaders({names})")));
+        calls.extend(consumer.type_filters.iter().map(|(topic, source)| match source {
+            TypeSource::SchemaId => format!("ignoreUnknownSchemas({})", self.topics[*topic].constant),
+            TypeSource::Header(name) => {
+                format!("ignoreUnknownHeader({}, {})", self.topics[*topic].constant, literal(name))
+            }
+        }));
+        calls.extend(consumer.is_broadcast.then(|| "broadcast()".to_owned()));
         calls.extend((consumer.start == Start::Latest).then(|| "startAtLatest()".to_owned()));
         calls
     }

@@ -7,7 +7,7 @@ use crate::file::File;
 use crate::internal::languages::template::fill;
 use crate::render::HEADER;
 
-const SOURCES: [(&str, &str); 66] = runtime_sources!(
+const SOURCES: [(&str, &str); 68] = runtime_sources!(
     "python/src/topology_runtime",
     [
         "__init__.py",
@@ -21,6 +21,7 @@ const SOURCES: [(&str, &str); 66] = runtime_sources!(
         "avro/write.py",
         "backpressure.py",
         "batch.py",
+        "broadcast.py",
         "channel.py",
         "cluster.py",
         "config.py",
@@ -72,6 +73,7 @@ const SOURCES: [(&str, &str); 66] = runtime_sources!(
         "tokens.py",
         "topic.py",
         "tuning.py",
+        "unknown_types.py",
         "values.py",
         "variables.py",
         "workers.py",

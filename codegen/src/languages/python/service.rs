@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use topology::internal::ir::{Start, Then, Topology};
+use topology::internal::ir::{Start, Then, Topology, TypeSource};
 
 use super::names::Names;
 use super::source::{self, list, string};
@@ -85,6 +85,12 @@ fn constant(topology: &Topology, names: &Names<'_>, service: &Service<'_>) -> St
     arguments.extend(dead_letters.map(|topic| format!("declared_dead_letters={}", topic_constant(names, topic))));
     let batch_wait = service.consumer.as_ref().and_then(|consumer| consumer.batch_wait);
     arguments.extend(batch_wait.map(|wait| format!("batch_wait={:?}", wait.as_secs_f64())));
+    let filters = service.consumer.iter().flat_map(|consumer| &consumer.type_filters).map(|(topic, source)| {
+        let header = if let TypeSource::Header(name) = source { string(name) } else { "None".to_owned() };
+        format!("({}, {header})", topic_constant(names, *topic))
+    });
+    let filters: Vec<String> = filters.collect();
+    arguments.extend((!filters.is_empty()).then(|| list("type_filters=[", &filters, "]", 1)));
     let class = if service.consumer.is_some() { "ConsumerService" } else { "Service" };
     list(&format!("_SERVICE = _service.{class}("), &arguments, ")", 0)
 }
@@ -111,6 +117,7 @@ fn policy(consumer: &Consuming<'_>) -> Vec<String> {
     let retry: Vec<String> = retry.collect();
     arguments.extend((!retry.is_empty()).then(|| list("retry_topics=[", &retry, "]", 1)));
     arguments.extend(consumer.dead_letters.iter().map(|name| format!("dead_letters={}", string(name))));
+    arguments.extend(consumer.is_broadcast.then(|| "is_broadcast=True".to_owned()));
     arguments.extend(consumer.batch.map(|records| format!("batch={records}")));
     arguments.extend(consumer.deadline.map(|deadline| format!("deadline={}", seconds(deadline))));
     arguments.extend(consumer.concurrency.map(|records| format!("concurrency={records}")));

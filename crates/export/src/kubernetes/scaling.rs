@@ -61,7 +61,7 @@ impl System<'_> {
     /// The replica count of a service, or its minimum if the service is autoscaled.
     pub(super) fn min_replicas(&self, service: &Service) -> u32 {
         let (settings, instances) = (self.settings(Some(service)), service.instances.get());
-        if service.reading().is_none() || settings.autoscaling.is_some_and(|is_on| !is_on.value) {
+        if service.membership().is_none() || settings.autoscaling.is_some_and(|is_on| !is_on.value) {
             return instances;
         }
         settings

@@ -115,8 +115,14 @@ impl System<'_> {
             if (own.volume_size.is_some() || own.volume_class.is_some()) && !service::has_volume(service) {
                 skipped.push(format!("the `volume` of `{name}`, because it has neither state nor an SQLite outbox\n    help: remove the key"));
             }
-            if own.autoscaling.as_ref().is_some_and(|is_on| is_on.value) && service.reading().is_none() {
-                skipped.push(format!("the `autoscaling` of `{name}`, because a producer has no consumer lag\n    help: set `instances` instead"));
+            if own.autoscaling.as_ref().is_some_and(|is_on| is_on.value) && service.membership().is_none() {
+                let why = if service.is_broadcast() {
+                    "every instance of a broadcast consumer reads all records"
+                } else {
+                    "a producer has no consumer lag"
+                };
+                skipped
+                    .push(format!("the `autoscaling` of `{name}`, because {why}\n    help: set `instances` instead"));
             }
             skipped.extend(self.skipped_bounds(service));
         }

@@ -119,7 +119,13 @@ impl ClusterContext {
         if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == id)) {
             return Ok(owner.clone());
         }
-        if self.services().iter().any(|service| service.name.as_str() == name) {
+        if let Some(service) = self.services().iter().find(|service| service.name.as_str() == name) {
+            if service.is_broadcast() {
+                let problem = format!("`{name}` is a broadcast consumer, so it has no consumer group and no offsets");
+                return Err(
+                    Failure::usage(problem).help("restart it to begin at its `start` again; `/ready` has its lag")
+                );
+            }
             return Err(Failure::usage(format!("`{name}` is a producer, so it has no consumer group")));
         }
         if connector.is_some() {

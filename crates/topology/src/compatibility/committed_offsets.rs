@@ -30,7 +30,7 @@ pub(super) fn left_behind(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 fn readers(topology: &Topology) -> Vec<Reader<'_>> {
     let reader = |service| {
         let topics = Service::reads_as_group(service).map(|topic| &topology[topic.value].name).collect();
-        Some(Reader { service, reading: service.reading()?, topics })
+        Some(Reader { service, reading: service.membership()?, topics })
     };
     topology.services.iter().filter_map(reader).collect()
 }

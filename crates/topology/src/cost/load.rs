@@ -239,14 +239,15 @@ pub(super) fn gib(mib_per_second: f64, hours: f64) -> f64 {
     mib_per_second * 3600.0 * hours / 1024.0
 }
 
-/// The number of consumer groups that read each topic. For a global table, each instance counts as a group.
+/// The number of consumer groups that read each topic. Each instance that reads all partitions counts as a group.
 fn readers(topology: &Topology) -> BTreeMap<TopicId, u32> {
     let mut readers: BTreeMap<TopicId, u32> = BTreeMap::new();
     for service in &topology.services {
-        let globals = service.processor().map(Processor::globals).unwrap_or_default();
+        let shared: BTreeSet<TopicId> = service.reads_as_group().map(|topic| topic.value).collect();
+        let instances = topology.host(service).unwrap_or(service).instances.get();
         let topics: BTreeSet<TopicId> = service.reads().map(|topic| topic.value).collect();
         for topic in topics {
-            let times = if globals.contains(&topic) { service.instances.get() } else { 1 };
+            let times = if shared.contains(&topic) { 1 } else { instances };
             let count = readers.entry(topic).or_default();
             *count = count.saturating_add(times);
         }

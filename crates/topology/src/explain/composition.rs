@@ -108,7 +108,8 @@ topics: { traces: { value: string, environments: [dev] } }
         summary: "A key that does not apply to the way in which a service is implemented.",
         why: "Retries, batches and outboxes are features of generated code, which a service with `command` or \
               `external` has only with `language`. `image` and `ready` describe a service with `command`. \
-              Anywhere else they would have no effect. A service with `runs_in` has no keys that describe a process.",
+              Anywhere else they would have no effect. A service with `runs_in` has no keys that describe a process, \
+              and a consumer with `broadcast` has none for a group, offsets or output.",
         example: "\
 topics: { clicks: { value: string } }
 consumers: { log: { topics: [clicks], command: [python3, log.py], batch: 100 } }

@@ -78,7 +78,7 @@ view! {
         pub concurrency: Option<NonZeroU32>,
     }
     converted {}
-    retained { batch_wait, assignor, inherited_headers, dead_letters }
+    retained { batch_wait, assignor, inherited_headers, dead_letters, is_broadcast, ignores_unknown_types }
 }
 
 /// How a service is implemented.

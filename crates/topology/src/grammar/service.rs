@@ -6,6 +6,7 @@ use super::kubernetes::KUBERNETES_KEY;
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
+use super::word::UnknownTypes;
 use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
 use crate::internal::ir::{
@@ -125,6 +126,16 @@ pub(crate) const CONSUMER: Shape = Shape {
             HEADER_NAMES,
             "The input headers that its output gets: `all`, only the `trace` context, or that and a list of names. \
              Default: that of `defaults.services`.",
+        ),
+        key(
+            "broadcast",
+            Type::Flag,
+            "Whether every instance gets all records. The consumer then has no group, and commits no offsets.",
+        ),
+        key(
+            "unknown_types",
+            word::<UnknownTypes>(),
+            "What happens to a record whose type its topic does not declare. Default: `fail`, as a poison record.",
         ),
         GROUP,
         key(

@@ -130,6 +130,18 @@ impl Word for JsonTypeStyle {
     const WORDS: &'static [(&'static str, Self)] = &[("annotated", Self::Annotated), ("structural", Self::Structural)];
 }
 
+/// The `unknown_types` of a consumer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnknownTypes {
+    Fail,
+    Ignore,
+}
+
+impl Word for UnknownTypes {
+    const NOUN: &'static str = "a treatment of unknown types";
+    const WORDS: &'static [(&'static str, Self)] = &[("fail", Self::Fail), ("ignore", Self::Ignore)];
+}
+
 impl Word for ProtobufForm {
     const NOUN: &'static str = "a form of Protobuf files";
     const WORDS: &'static [(&'static str, Self)] = &[("compiled", Self::Compiled), ("source", Self::Source)];

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Payload, SchemaId, Side, Topic, Topology};
+use super::{Payload, SchemaId, SchemaKind, Side, SubjectNameStrategy, Topic, Topology};
 use crate::source::Spanned;
 
 /// An entry of a topic's `headers`.
@@ -19,7 +19,29 @@ pub(crate) enum HeaderValue {
     BySchema(Vec<(Spanned<String>, String)>),
 }
 
+/// What tells a value of an undeclared type from a version of a declared one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TypeSource<'t> {
+    /// The name of the schema, or of the Protobuf message, that its schema id refers to.
+    SchemaId,
+    /// The header with this name.
+    Header(&'t str),
+}
+
 impl Topology {
+    /// What names the type of a topic's values, if anything does so reliably. Under the subject name strategy `topic`,
+    /// an Avro or JSON schema with another name is a version of the same type.
+    pub fn type_source<'t>(&self, topic: &'t Topic) -> Option<TypeSource<'t>> {
+        let schemas = self.schemas_of(topic.value.value);
+        let has_named_types = topic.strategy(Side::Value) != SubjectNameStrategy::Topic
+            || schemas.iter().all(|id| matches!(self[*id].kind, SchemaKind::Protobuf { .. }));
+        if !schemas.is_empty() && !topic.is_unframed(Side::Value) && has_named_types {
+            return Some(TypeSource::SchemaId);
+        }
+        let by_schema = topic.headers.iter().find(|header| matches!(header.value, HeaderValue::BySchema(_)));
+        self.type_header(topic).or(by_schema.map(|header| header.name.value.as_str())).map(TypeSource::Header)
+    }
+
     /// The headers of a value with this schema, or without one. The [type header](Self::type_header) comes first.
     pub fn constant_headers<'t>(&self, topic: &'t Topic, schema: Option<SchemaId>) -> Vec<(&'t str, &'t str)> {
         let declared = topic.headers.iter();

@@ -127,7 +127,7 @@ impl Topology {
         let declared = self.as_declared();
         let has_it = |service: &Service| match service.group() {
             Some(group) => group.as_str() == id,
-            None => declared.outbox_name(service) == id,
+            None => !service.is_broadcast() && declared.outbox_name(service) == id,
         };
         let mut sinks = declared.connectors.iter().zip(&self.connectors);
         let sink = sinks.find(|(known, _)| known.consumer_group().is_some_and(|group| group.as_str() == id));

@@ -202,6 +202,10 @@ pub struct Consumer {
     pub inherited_headers: Option<InheritedHeaders>,
     /// The declared topic that it has in place of `<group>-dead-letters`.
     pub dead_letters: Option<Spanned<TopicId>>,
+    /// Whether every instance reads all partitions. It then joins no group: `reading.group` only identifies its client.
+    pub is_broadcast: bool,
+    /// The location of `unknown_types`, if that is `ignore`.
+    pub ignores_unknown_types: Option<Location>,
 }
 
 /// The consumer settings of a service.
@@ -319,9 +323,19 @@ impl Service {
         }
     }
 
-    /// Its consumer group; none for a producer.
+    /// Whether it is a consumer of which every instance reads all partitions.
+    pub fn is_broadcast(&self) -> bool {
+        matches!(self.kind, ServiceKind::Consumer(Consumer { is_broadcast: true, .. }))
+    }
+
+    /// Its consumer settings, if it is a member of a group. Use this for all that concerns offsets, lag or assignment.
+    pub fn membership(&self) -> Option<&Reading> {
+        self.reading().filter(|_| !self.is_broadcast())
+    }
+
+    /// Its consumer group; none for a producer or a broadcast consumer.
     pub fn group(&self) -> Option<&GroupId> {
-        self.reading().map(|reading| &reading.group)
+        self.membership().map(|reading| &reading.group)
     }
 
     /// The topics that it reads, with their locations. A topic appears once for each stage that reads it.
@@ -334,11 +348,11 @@ impl Service {
         topics.iter().chain(flow.iter().filter_map(|stage| stage.operation.source()))
     }
 
-    /// The topics that it reads through its consumer group. Global tables are excluded, because no offsets are
-    /// committed for them.
+    /// The topics that it reads through its consumer group. Every instance reads all partitions of the others, and
+    /// commits no offsets for them: those are global tables, and the topics of a broadcast consumer.
     pub fn reads_as_group(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
         let globals = self.processor().map(Processor::globals).unwrap_or_default();
-        self.reads().filter(move |topic| !globals.contains(&topic.value))
+        self.reads().filter(move |topic| !self.is_broadcast() && !globals.contains(&topic.value))
     }
 
     /// The topics that it writes, with their locations. A topic appears once for each stage that writes it.

@@ -353,6 +353,9 @@ impl Topology {
     /// The maximum number of instances that can be active. Only one instance reads a partition, and a set of
     /// co-partitioned partitions counts as one.
     pub fn most_instances(&self, service: &Service) -> u32 {
+        if service.is_broadcast() {
+            return u32::MAX;
+        }
         if let Some(processor) = service.processor().filter(|processor| processor.has_state()) {
             return self.partition_counts(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
         }

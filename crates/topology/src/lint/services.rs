@@ -121,8 +121,27 @@ consumers: { log: { topics: [clicks], downtime: 3d } }
 ",
 };
 
+const UNNAMED_TYPES: Rule = Rule {
+    code: "service::unnamed-types",
+    severity: Severity::Error,
+    summary: "A consumer with `unknown_types: ignore`, none of whose topics names the type of a record.",
+    why: "A record is ignored only if it is certain to have another type. That takes a schema id under the subject \
+          name strategy `record` or `topic_record`, a Protobuf message with a schema id, or a header that the topic \
+          declares for each schema. Any other record could be a corrupt one of a declared type.",
+    example: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks], unknown_types: ignore } }
+",
+    fix: "\
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+};
+
 pub(super) const RULES: &[Rule] =
-    &[IDLE_INSTANCES, SHARED_GROUP, SHORT_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
+    &[IDLE_INSTANCES, SHARED_GROUP, SHORT_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE, UNNAMED_TYPES];
 
 struct Reader<'t> {
     service: &'t Service,
@@ -143,6 +162,10 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             findings.extend(short_retention(&reader));
             let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
             findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
+        }
+        findings.extend(unnamed_types(topology, &reader));
+        if reader.service.is_broadcast() {
+            continue;
         }
         // The remaining checks also apply to services that this environment does not have. Environments may share a
         // cluster, so names must be unique across them.
@@ -180,6 +203,22 @@ fn idle_instances(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic
             .note("Kafka assigns each partition to one instance of a consumer group.")
             .help(format!("write `instances: {max}`, or give the topic more partitions")),
     )
+}
+
+fn unnamed_types(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic> {
+    let ServiceKind::Consumer(consumer) = &reader.service.kind else { return None };
+    let (location, first) = (consumer.ignores_unknown_types?, reader.topics.first()?);
+    reader.topics.iter().all(|topic| topology.type_source(topic).is_none()).then(|| {
+        UNNAMED_TYPES
+            .finding(format!("consumer `{}` cannot tell the types of its records apart", reader.service.name))
+            .label(location, "no record would be ignored")
+            .label(first.declared, "this topic does not name the type of a value")
+            .note("Without a name, a record of another type looks like a corrupt record of a declared type.")
+            .help(
+                "give the topic the `subject_name_strategy` of its producers, `record` or `topic_record`, or declare \
+                 its type header as `headers: { NAME: { SCHEMA: VALUE } }`; otherwise remove `unknown_types`",
+            )
+    })
 }
 
 fn shared_group(first: &Service, reader: &Reader<'_>) -> Diagnostic {

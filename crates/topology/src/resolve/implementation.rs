@@ -8,8 +8,8 @@ use crate::source::{Location, Sources, Spanned};
 use crate::syntax::Kind;
 
 /// The keys that need generated code, because the runtime implements them.
-const RUNTIME_KEYS: [&str; 7] =
-    ["outbox", "concurrency", "batch", "batch_wait", "deadline", "on_error", "inherit_headers"];
+const RUNTIME_KEYS: [&str; 8] =
+    ["outbox", "concurrency", "batch", "batch_wait", "deadline", "on_error", "inherit_headers", "unknown_types"];
 
 /// Reads how a producer or consumer is implemented. `library` is its explicit `language`.
 pub(super) fn resolve(

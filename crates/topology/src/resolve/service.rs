@@ -14,11 +14,12 @@ use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
 use super::versioned_defaults::inherited_headers;
-use super::{hosting, implementation, internal, language, time, unit, workload};
+use super::{broadcast, hosting, implementation, internal, language, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
+use crate::grammar::word::UnknownTypes;
 use crate::internal::ir::{
     Consumer, Guarantee, InternalRetention, OnError, Producer, Reading, Service, ServiceId, ServiceKind,
     ServiceSettings, Start, Then, TopicId, Workload,
@@ -223,6 +224,9 @@ fn consumer<'t>(
     let assignor = fields.get("assignor").and_then(|field| field.word(findings)).map(|assignor| assignor.value);
     let inherited_headers = fields.get("inherit_headers").and_then(|field| inherited_headers(&field, findings));
     let dead_letters = fields.get("dead_letters").and_then(|field| scope.declared.find(&field, findings));
+    let is_broadcast = broadcast::resolve(fields, findings);
+    let unknown_types = fields.get("unknown_types").and_then(|field| field.word::<UnknownTypes>(findings));
+    let ignores_unknown_types = unknown_types.filter(|it| it.value == UnknownTypes::Ignore).map(|it| it.location);
     let reading = reading(fields, scope.topology, name, findings);
     Some(ServiceKind::Consumer(Consumer {
         reading: reading?,
@@ -235,6 +239,8 @@ fn consumer<'t>(
         assignor,
         inherited_headers,
         dead_letters,
+        is_broadcast,
+        ignores_unknown_types,
     }))
 }
 

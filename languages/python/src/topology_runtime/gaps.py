@@ -20,8 +20,8 @@ from .process import Process
 class Gaps:
     """Only the thread that polls uses this, and only when it has distributed all earlier records."""
 
-    def __init__(self, process: Process) -> None:
-        self._process = process
+    def __init__(self, process: Process, *, is_broadcast: bool = False) -> None:
+        self._process, self._is_broadcast = process, is_broadcast
 
     def admit(self, consumer: Consumer, partition: Partition, records: list[Record]) -> bool:
         """Notes polled records, and returns whether to process them."""
@@ -43,6 +43,12 @@ class Gaps:
                 continue
             if expected is None or self._check(consumer, partition, expected, [marker]):
                 partition.skip_to(found.offset)
+
+    def pass_end(self, consumer: Consumer, partition: Partition, end: int) -> None:
+        """The client has reached the end of a partition, whose last records compaction may have removed."""
+        expected = partition.expected or 0
+        if end > expected and self._check(consumer, partition, expected, [end]):
+            partition.skip_to(end)
 
     def pass_deleted(self, consumer: Consumer, partitions: Collection[Partition], statistics: dict[str, Any]) -> None:
         """Moves partitions to the start of their logs, after `pass_markers`.
@@ -80,7 +86,8 @@ class Gaps:
             log.warning("%s. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead", what)
             return True
         reset = f"topology offsets reset {process.service.name} --topic {topic} --partition {number} --to earliest"
-        help_ = f"TOPOLOGY_ON_GAP is `stop`. To continue without these records, run `{reset}`"
+        remedy = "restart the service" if self._is_broadcast else f"run `{reset}`"
+        help_ = f"TOPOLOGY_ON_GAP is `stop`. To continue without these records, {remedy}"
         partition.is_abandoned = partition.is_halted = True
         process.fail(ServiceError(f"{what}\n  help: {help_}"))
         return False

@@ -1,7 +1,8 @@
 """The member of the consumer group: polls, answers rebalances and stores offsets.
 
 It has its own thread, which runs no user code, so a slow handler does not cost the membership. librdkafka commits the
-stored offsets every second, before a revocation completes, and when the consumer closes.
+stored offsets every second, before a revocation completes, and when the consumer closes. A broadcast consumer runs the
+same loop with `LocalOffsets`, and never subscribes.
 """
 
 import threading
@@ -17,6 +18,7 @@ from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, KafkaError, KafkaExcep
 from . import tuning
 from .backpressure import Backpressure, set_paused
 from .batch import Chunk
+from .broadcast import LocalOffsets
 from .cluster import Cluster, reason_of
 from .errors import Halted
 from .fetch_watch import FetchWatch
@@ -41,15 +43,18 @@ class Member:
         """The cluster must know the topics and its round-trip time."""
         self._process, self._service, self._cluster, self._worker = process, service, cluster, worker
         self._progress = Progress(process)
-        self._gaps = Gaps(process)
+        self._gaps = Gaps(process, is_broadcast=service.is_broadcast)
         self._fetch_watch = FetchWatch(process.status)
         self._owner_watch = OwnerWatch(process, cluster, process.config.prefix + service.group)
         self._topics = [*worker.processor.routes, *worker.processor.delays]
-        self._offsets = Offsets(process, cluster)
+        self._local = LocalOffsets(process, cluster) if service.is_broadcast else None
+        self._offsets = self._local or Offsets(process, cluster)
         self._backpressure = Backpressure(tuning.memory_budget())
         self._fetches = 0
         self._statistics: dict[str, Any] | None = None
         own = {"enable.auto.commit": True, "enable.auto.offset.store": False, "on_commit": self._offsets.on_commit}
+        if service.is_broadcast:
+            own |= {"enable.auto.commit": False, "enable.partition.eof": True}
         partitions = sum(len(cluster.partitions[topic]) for topic in worker.processor.routes)
         own |= tuning.prefetching(cluster.round_trip, partitions, cluster.brokers, process.config.overrides)
         configured = process.config.consumer(service.group, assignor=service.assignor)
@@ -65,9 +70,10 @@ class Member:
         """Starts the threads."""
         partitions = self._cluster.partitions
         self._cluster.await_topic_ids(self._topics)
-        if self._service.start == "latest":
+        if self._local is not None or self._service.start == "latest":
             sources = [TopicPartition(topic, it) for topic in self._worker.processor.routes for it in partitions[topic]]
-            self._await(lambda: self._commit_ends(sources), "commit the initial offsets")
+            what = "commit the initial offsets" if self._local is None else "fetch the offsets of the partitions"
+            self._await(lambda: self._set_initial_offsets(sources), what)
         self._topic_ids = self._cluster.topic_ids.copy()
         self._subscribe()
         self._process.spawn("topics", self._watch_topics)
@@ -77,13 +83,20 @@ class Member:
         """Releases the client after a startup that has not completed."""
         self._consumer.close()
 
-    def _commit_ends(self, sources: list[TopicPartition]) -> None:
+    def _set_initial_offsets(self, sources: list[TopicPartition]) -> None:
         self._consumer.poll(0)
         if self._has_successor():
             self._replace_consumer()
-        self._offsets.commit_ends(self._consumer, sources)
+        if self._local is None:
+            self._offsets.commit_ends(self._consumer, sources)
+        else:
+            self._local.begin(self._consumer, sources, is_at_end=self._service.start == "latest")
 
     def _subscribe(self) -> None:
+        if self._local is not None:
+            self._assign_all(self._local)
+            return
+
         def unless_replaced(callback: Callable[[Any], None], consumer: object, partitions: Any) -> None:
             if consumer is self._consumer:
                 callback(partitions)
@@ -91,6 +104,14 @@ class Member:
         self._process.status.waits("group", "joining the consumer group", is_expected=True)
         callbacks = (partial(unless_replaced, it) for it in (self._on_assign, self._on_revoke, self._on_lost))
         self._consumer.subscribe(self._topics, *callbacks)
+
+    def _assign_all(self, local: LocalOffsets) -> None:
+        """Assigns the partitions that a broadcast consumer does not read yet."""
+        if added := local.resume(self._consumer, local.unassigned(self._worker.partitions)):
+            self._consumer.incremental_assign([_start_of(partition) for partition in added])
+            self._worker.partitions = self._worker.partitions | {(it.topic, it.number): it for it in added}
+            self._note_rebalance()
+        local.report(self._worker.partitions.values())
 
     def _run(self) -> None:
         try:
@@ -144,6 +165,8 @@ class Member:
         """`is_drained` says whether the client's queue has just been emptied."""
         consumer, partitions, statistics = self._consumer, self._worker.partitions.values(), self._statistics
         self._gaps.pass_markers(consumer, partitions)
+        if self._local is not None:
+            self._assign_all(self._local)
         self._progress.check(partitions)
         self._fetch_watch.check_batches(partitions)
         if statistics is None:
@@ -196,10 +219,13 @@ class Member:
 
     def _distribute(self, records: list[Record]) -> None:
         runs: dict[tuple[str | None, int | None], list[Record]] = {}
-        topic, number, run = None, None, []
+        topic, number, run, ends = None, None, [], []
         for record in records:
             if (error := record.error()) is not None:
-                self._note_error(record, error)
+                if error.code() == KafkaError._PARTITION_EOF:
+                    ends.append(record)
+                else:
+                    self._note_error(record, error)
             elif record.partition() == number and record.topic() == topic:
                 run.append(record)
             else:
@@ -210,6 +236,10 @@ class Member:
             partition = self._worker.partitions.get(key)
             if partition is not None and self._gaps.admit(self._consumer, partition, run):
                 partition.chunks.append(Chunk(run, sum(map(len, run)), time.monotonic()))
+        for end in ends:
+            if (partition := self._worker.partitions.get((end.topic(), end.partition()))) is not None:
+                partition.failed_offset = end.offset()
+                self._gaps.pass_end(self._consumer, partition, end.offset() or 0)
 
     def _note_error(self, record: Record, error: KafkaError) -> None:
         if (partition := self._worker.partitions.get((record.topic(), record.partition()))) is not None:
@@ -318,7 +348,7 @@ class Member:
     def _watch_topics(self) -> None:
         while not self._process.stopping.wait(1):
             self._cluster.request_topic_ids(self._topics)
-            if not self._process.stopping.is_set():
+            if self._local is None and not self._process.stopping.is_set():
                 self._owner_watch.check(self._worker.partitions)
 
     def _rewind(self, old: Partition) -> None:

@@ -13,6 +13,7 @@ _CONSUMED = {
     "failed": "Failed processing attempts, including poison records and failed output writes.",
     "retried": "Processing attempts after the first.",
     "skipped": "Records skipped by `on_error: then: skip`.",
+    "ignored": "Records of undeclared types, ignored by `unknown_types: ignore`.",
     "postponed": "Records sent to a retry topic.",
     "dead": "Records written to the dead-letter queue (DLQ).",
     "lost": "Offsets that were deleted before the service read them.",
@@ -27,6 +28,7 @@ class TopicMetrics:
     failed: int = 0
     retried: int = 0
     skipped: int = 0
+    ignored: int = 0
     postponed: int = 0
     dead: int = 0
     lost: int = 0

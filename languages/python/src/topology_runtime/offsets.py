@@ -78,13 +78,10 @@ class Offsets:
         """
         committed = self._fetch(consumer, partitions)
         known = {partition.topic for partition in committed if partition.offset >= 0}
-        unread = [TopicPartition(it.topic, it.partition, OFFSET_END) for it in committed if it.topic not in known]
+        unread = [it for it in committed if it.topic not in known]
         if not unread:
             return
-        found = consumer.offsets_for_times(unread, REQUEST_TIMEOUT)
-        _raise_errors(found)
-        if not all(map(_has_offset, found)):
-            raise KafkaException(KafkaError(KafkaError.LEADER_NOT_AVAILABLE))
+        found = require_log_offsets(consumer, unread, OFFSET_END)
         ends = [self._entry(it.topic, it.partition, it.offset, self._cluster.topic_ids[it.topic]) for it in found]
         try:
             _raise_errors(consumer.commit(offsets=ends, asynchronous=False))
@@ -123,6 +120,16 @@ def log_offsets(consumer: Consumer, partitions: Sequence[Partition], which: int)
     except KafkaException:
         return {}
     return {by_name[it.topic, it.partition]: it.offset for it in found if _has_offset(it)}
+
+
+def require_log_offsets(consumer: Consumer, partitions: Sequence[TopicPartition], which: int) -> list[TopicPartition]:
+    """As `log_offsets`, but raises `KafkaException` unless all are known."""
+    request = [TopicPartition(it.topic, it.partition, which) for it in partitions]
+    found = consumer.offsets_for_times(request, REQUEST_TIMEOUT)
+    _raise_errors(found)
+    if not all(map(_has_offset, found)):
+        raise KafkaException(KafkaError(KafkaError.LEADER_NOT_AVAILABLE))
+    return found
 
 
 def _metadata_of(committed: TopicPartition) -> str:

@@ -25,12 +25,17 @@ from .process import Process, backoff
 from .sender import Outgoing, Sender, Target
 from .service import ConsumerService
 from .topic import Binding, UnknownSchema
+from .unknown_types import TypeFilter
 
 Handle = Callable[..., Any]
 
 _BREAKER_IS_OPEN = (
     "all records fail: the circuit breaker is open, and the service tries one record at intervals until one succeeds. "
     "`last_error` has the cause"
+)
+_BROADCAST_HELP = (
+    "fix the cause and restart. A broadcast consumer has no offsets to move; to skip all such records, set "
+    "`on_error: { then: skip }`"
 )
 
 
@@ -64,6 +69,8 @@ class Processor:
         self.inputs = [topic.bind(config) for topic in service.reads]
         self.outputs = [topic.bind(config) for topic in service.writes]
         self.routes = {it.name: Route(it, handle) for it, handle in zip(self.inputs, handlers.methods, strict=True)}
+        bound = {it.topic: it for it in self.inputs}
+        self._filters = {bound[it].name: TypeFilter(bound[it], header) for it, header in service.type_filters}
         self.delays = {config.topic_prefix(name) + name: delay for name, delay in service.retry_topics}
         self.dead_letters = service.dead_letters and config.topic_prefix(service.dead_letters) + service.dead_letters
         self.sender: Sender | None = None
@@ -100,6 +107,7 @@ class Processor:
         """
         (binding, handle), metrics = self.routes[partition.topic], self._process.metrics.topics[partition.topic]
         decode, topic = binding._decode, binding.topic.name
+        type_filter, ignored = self._filters.get(partition.topic), 0
         context, new, clock, fast = self._process.context, object.__new__, time.monotonic, BUCKETS[0]
         output = self._output_class(self._targets, self._inheritable) if self._output_class else None
         available, slow_count, slow_seconds, failure = length_hint(records), 0, 0.0, None
@@ -108,6 +116,9 @@ class Processor:
         try:
             for record in records:
                 segment.current = record
+                if type_filter is not None and type_filter.ignores(record):
+                    ignored += 1
+                    continue
                 message = new(Message)
                 message.key, message.value = decode(record)
                 message.topic = topic
@@ -134,8 +145,9 @@ class Processor:
         succeeded = available - length_hint(records) - (failure is not None)
         if succeeded > slow_count:
             metrics.observe(since - began - slow_seconds, succeeded - slow_count)
-        if succeeded:
-            metrics.consumed += succeeded
+        metrics.consumed += succeeded
+        metrics.ignored += ignored
+        if succeeded > ignored:
             self._succeeded(partition)
         return failure
 
@@ -190,12 +202,15 @@ class Processor:
         segment.since = None
         try:
             route, messages = await self._decode(partition, segment, records)
-            arguments = (messages if self._service.batch else messages[0], context, output)
             self.check(partition)
-            await self._scheduler.call(segment, route.handle, arguments if output is not None else arguments[:2])
-            if output is not None:
-                output._write(segment, None if self._service.batch else messages[0]._record)
-            self._succeeded(partition)
+            # An ignored record must not close the circuit breaker, because no handler has succeeded.
+            if messages:
+                arguments = (messages if self._service.batch else messages[0], context, output)
+                await self._scheduler.call(segment, route.handle, arguments if output is not None else arguments[:2])
+                if output is not None:
+                    output._write(segment, None if self._service.batch else messages[0]._record)
+                self._succeeded(partition)
+            self._process.metrics.topics[partition.topic].ignored += len(records) - len(messages)
         except (Exception, DeadlineExceeded) as error:
             failure = error
         if output is not None:
@@ -220,9 +235,13 @@ class Processor:
             route, records = self.routes[origin.topic], [origin.record]
         binding, messages = route.binding, list[Message[Any, Any]]()
         decode, topic = binding._decode, binding.topic.name
+        type_filter, ignored = self._filters.get(binding.name), 0
         while True:
             try:
-                for record in records[len(messages) :]:
+                for record in records[len(messages) + ignored :]:
+                    if type_filter is not None and type_filter.ignores(record):
+                        ignored += 1
+                        continue
                     message = object.__new__(Message)
                     message.key, message.value = decode(record)
                     message.topic = topic
@@ -333,12 +352,15 @@ class Processor:
     def _stop(self, partition: Partition, record: Record, failure: BaseException) -> ServiceError:
         key, topic, offset = record.key(), partition.topic, offset_of(record)
         with_key = "" if key is None else f" with key {display_key(key)}"
-        error = ServiceError(
-            f"record at {topic}[{partition.number}] offset {offset}{with_key}: {describe(failure)}\n"
-            "  help: fix the cause and restart: the record was not committed and will be redelivered. To skip it, run "
+        help_ = (
+            "fix the cause and restart: the record was not committed and will be redelivered. To skip it, run "
             f"`topology offsets skip {self._service.name} {topic}:{partition.number}:{offset}`; to dead-letter all "
             "such records, set `on_error: { then: dead_letter }`"
         )
+        if self._service.is_broadcast:
+            help_ = _BROADCAST_HELP
+        what = f"record at {topic}[{partition.number}] offset {offset}{with_key}: {describe(failure)}"
+        error = ServiceError(f"{what}\n  help: {help_}")
         error.__cause__ = failure if kind_of(failure) == "failed" else None
         return error
 

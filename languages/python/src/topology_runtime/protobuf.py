@@ -105,6 +105,17 @@ class ProtobufSchema(Schema):
 
         return decode
 
+    def message_names(self, writer: WriterSchema) -> Callable[[bytes], str | None]:
+        names = _outline(writer.text)
+
+        def name_of(payload: bytes) -> str | None:
+            try:
+                return names.get(_read_indexes(payload)[0])
+            except DecodeError:
+                return None
+
+        return name_of
+
 
 def _outline(text: str) -> dict[tuple[int, ...], str]:
     """The full name of each message of a file, by its indexes."""

@@ -86,6 +86,10 @@ class Schema(ABC):
         """Whether a record of `writer` is meant to have this schema, and not another one of its topic."""
         return True
 
+    def message_names(self, writer: WriterSchema) -> Callable[[bytes], str | None] | None:
+        """A function that names the type of a framed payload of `writer`, if a schema of this kind has several."""
+        return None
+
 
 def tokens(text: str) -> list[str]:
     """The words, strings and other characters of a Protobuf or JSON schema, without comments."""

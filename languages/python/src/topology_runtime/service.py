@@ -71,3 +71,7 @@ class ConsumerService(Service):
     assignor: Literal["cooperative-sticky", "range", "roundrobin"] = "cooperative-sticky"
     inherited_headers: Sequence[str] | None = None
     """The headers that output inherits besides the trace context; `None` for all."""
+    is_broadcast: bool = False
+    """Whether this instance reads all partitions, without joining `group`."""
+    type_filters: Sequence[tuple[Topic[Any, Any], str | None]] = ()
+    """The topics whose undeclared types are ignored, each with its type header; `None` if schema ids name the types."""

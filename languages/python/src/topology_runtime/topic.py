@@ -163,6 +163,7 @@ class Codec:
         self._encoders: dict[Schema, Callable[[Any], bytes]] = {}
         self._by_type: dict[type, Callable[[Any], bytes | None]] = {}
         self._by_frame: dict[bytes, Callable[[bytes], Any]] = {}
+        self._writers: dict[bytes, WriterSchema] = {}
         self._unregistered: dict[int, float] = {}
         self._write: Callable[[Any], bytes | None] = self._write_framed
         self.decode: Callable[[bytes | None], Any] = self._decode_framed
@@ -225,6 +226,7 @@ class Codec:
         except NotFoundError:
             problem = f"schema `{schema.contract.name}` is not registered under subject `{subject}`"
             raise NotFoundError(f"{problem}\n  help: run `topology apply`", is_permanent=True) from None
+        self._writers[frame] = schema.as_writer()
         self._by_frame[frame] = schema.decoder(schema.as_writer(), [it for _, it in self.schemas])
         self._encoders[schema] = schema.key_encoder(frame) if self._side == "key" else schema.encoder(frame)
         if schema.python_type is not None:
@@ -242,8 +244,16 @@ class Codec:
                 self._unregistered.clear()
             self._unregistered[schema_id] = time.monotonic() + _UNREGISTERED_TTL
             return True
+        self._writers[_frame(schema_id)] = writer
         self._by_frame[_frame(schema_id)] = self._decoder(schema_id, writer)
         return True
+
+    def writer_of(self, payload: bytes) -> WriterSchema | None:
+        """The schema that a payload names; `None` if it has no registered id. Raises `UnknownSchema`."""
+        writer = self._writers.get(payload[:FRAME_LENGTH])
+        if writer is None and isinstance(unknown := self._unknown(payload), UnknownSchema):
+            raise unknown
+        return writer
 
     def _decoder(self, schema_id: int, writer: WriterSchema) -> Callable[[bytes], Any]:
         schemas = [schema for _, schema in self.schemas]

@@ -89,7 +89,10 @@ impl FailureHistory {
 /// The value of the `topology-kind` header.
 pub(crate) fn kind(failure: &Failure) -> &'static str {
     match failure {
-        Failure::Undecodable { .. } | Failure::CorruptPack(_) | Failure::UnknownSchema { .. } => "poison",
+        Failure::Undecodable { .. }
+        | Failure::CorruptPack(_)
+        | Failure::UnknownType
+        | Failure::UnknownSchema { .. } => "poison",
         Failure::Handler(error) if error.is_retryable() => "failed",
         Failure::Handler(_) | Failure::Timer { .. } | Failure::Due { .. } => "rejected",
         Failure::Panicked(_) => "panicked",

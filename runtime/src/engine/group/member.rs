@@ -1,11 +1,13 @@
 //! The state of a group member, and the tasks that it starts and stops when its partitions change.
 //!
 //! * `polling`: the thread that owns the consumer.
+//! * `broadcast`: the loop of that thread in a consumer that joins no group.
 //! * `commits`: the offsets that this thread commits.
 //! * `identity`: the member id that owns the partitions.
 //! * `status`: the member's readiness and metrics.
 
 mod polling;
+mod broadcast;
 mod commits;
 mod identity;
 mod status;
@@ -57,6 +59,8 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub(crate) struct Membership {
     pub(crate) group: &'static str,
+    /// Whether the service reads all partitions without joining `group`.
+    pub(crate) is_broadcast: bool,
     pub(crate) start: Start,
     pub(crate) assignor: Assignor,
     pub(crate) on_error: OnError,
@@ -160,6 +164,7 @@ impl Member {
         let routes = routes.into_iter().map(|route| {
             let topic = route.schemas().topic;
             let task_context = TaskContext {
+                is_broadcast: membership.is_broadcast,
                 yields: service.is_embedded,
                 on_error: membership.on_error,
                 requested_skips: Arc::clone(&membership.offset_metadata.skips),

@@ -70,10 +70,14 @@ impl GapReporter {
             );
             return true;
         }
+        let remedy = if task_context.is_broadcast {
+            "restart the service".to_owned()
+        } else {
+            let service = task_context.context.service().name;
+            format!("run `topology offsets reset {service} --topic {topic} --partition {partition} --to earliest`")
+        };
         let help = format!(
-            "the results would lack these records, and TOPOLOGY_ON_GAP is `stop`. To continue without them, run \
-             `topology offsets reset {} --topic {topic} --partition {partition} --to earliest`",
-            task_context.context.service().name
+            "the results would lack these records, and TOPOLOGY_ON_GAP is `stop`. To continue without them, {remedy}"
         );
         task_context.shutdown.fail(ServiceError::Record { record: what, help });
         false

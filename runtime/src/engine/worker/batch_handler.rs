@@ -1,5 +1,6 @@
 //! Calls batch handlers.
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -51,7 +52,10 @@ impl<H: EngineTask> Worker<H> {
         raws.iter().for_each(|raw| batch.add(raw));
         batch.batch_indexes.clone_from(&indexes);
         batch.acks.at(indexes[0]);
-        if let Err(failure) = self.try_batch(&raws, records, &mut batch.acks).await? {
+        let declared = self.without_unknown_types(&raws, records).await?;
+        let outcome =
+            if declared.is_empty() { Ok(()) } else { self.try_batch(&declared, records, &mut batch.acks).await? };
+        if let Err(failure) = outcome {
             if raws.len() > 1 {
                 tracing::info!(
                     topic = self.task.topic(0),
@@ -79,10 +83,40 @@ impl<H: EngineTask> Worker<H> {
                 batch.add(raw);
             }
         } else {
-            self.succeeded();
+            self.task_context.metrics.ignored((raws.len() - declared.len()) as u64);
+            if !declared.is_empty() {
+                self.succeeded();
+            }
         }
         self.latency.time_individually(&self.task_context.metrics);
         self.close(batch).await
+    }
+
+    /// The records that the consumer does not ignore.
+    async fn without_unknown_types<'r, 'a>(
+        &mut self,
+        raws: &'r [RawRecord<'a>],
+        records: &Records,
+    ) -> Result<Cow<'r, [RawRecord<'a>]>, Halted> {
+        if !self.task.schemas().value.has_type_filter() {
+            return Ok(Cow::Borrowed(raws));
+        }
+        let mut declared = Vec::with_capacity(raws.len());
+        for raw in raws {
+            loop {
+                match raw.require_declared_type(self.task.schemas()) {
+                    Err(Failure::UnknownSchema { schemas, id }) => {
+                        self.fetch_schema(records.arrived, &schemas, id).await?;
+                    }
+                    Err(Failure::UnknownType) => break,
+                    _ => {
+                        declared.push(*raw);
+                        break;
+                    }
+                }
+            }
+        }
+        Ok(Cow::Owned(declared))
     }
 
     /// Makes one attempt at a batch, after fetching any unknown schemas from the registry.

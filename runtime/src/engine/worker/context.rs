@@ -22,6 +22,8 @@ use crate::service::readiness::Readiness;
 #[derive(Clone, Debug)]
 pub(crate) struct TaskContext {
     pub(crate) on_error: OnError,
+    /// Whether the service has no offsets, so that an error must not suggest moving them.
+    pub(crate) is_broadcast: bool,
     /// The records that are skipped if they fail, regardless of `on_error`.
     pub(crate) requested_skips: Arc<RequestedSkips>,
     pub(crate) failure_router: Option<FailureRouter>,
@@ -56,6 +58,7 @@ impl TaskContext {
     pub(crate) fn with_defaults(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
         Self {
             on_error: OnError::default(),
+            is_broadcast: false,
             requested_skips: Arc::default(),
             failure_router: None,
             delay: Duration::ZERO,

@@ -138,6 +138,11 @@ impl TaskContext {
         let flag = index.map(|index| format!(" --index {index}")).unwrap_or_default();
         let skip = format!("`topology offsets skip {service} {topic}:{partition}:{offset}{flag}`");
         let help = match failure {
+            _ if self.is_broadcast => {
+                "fix the cause and restart. A broadcast consumer has no offsets to move; to skip all such records, set \
+                 `on_error: { then: skip }`"
+                    .to_owned()
+            }
             Failure::Timer { .. } => {
                 "fix the function and restart: nothing was committed, and the timer fires again before any record"
                     .to_owned()

@@ -38,6 +38,11 @@ impl<H: EngineTask> Worker<H> {
         // Whether this attempt was the record's trial under an open circuit breaker, after which `on_error` applies.
         let mut was_last = false;
         loop {
+            // This must not close the circuit breaker, because no handler has succeeded.
+            if let Failure::UnknownType = failure {
+                self.topics[raw.input].metrics.ignored(1);
+                return Ok(());
+            }
             if let Failure::UnknownSchema { schemas, id } = &failure {
                 self.fetch_schema(arrived, schemas, *id).await?;
                 tries -= 1;

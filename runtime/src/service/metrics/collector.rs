@@ -36,6 +36,8 @@ impl Metrics {
         out.counters("topology_records_retried_total", help, consumed, |topic| &topic.retried)?;
         let help = "Records skipped by `on_error: then: skip`.";
         out.counters("topology_records_skipped_total", help, consumed, |topic| &topic.skipped)?;
+        let help = "Records of undeclared types, ignored by `unknown_types: ignore`.";
+        out.counters("topology_records_ignored_total", help, consumed, |topic| &topic.ignored)?;
         let help = "Records sent to a retry topic.";
         out.counters("topology_records_postponed_total", help, consumed, |topic| &topic.postponed)?;
         let help = "Records written to the dead-letter queue (DLQ).";

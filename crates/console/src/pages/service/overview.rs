@@ -58,19 +58,25 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
         .tone(warning(snapshot.ready_count().is_some_and(|(ready, all)| ready < all)))
         .link(Tab::Instances.href(name));
     let errors = rate("Errors", summary.error_rate).tone(warning(summary.error_rate.is_some_and(|rate| rate > 0.0)));
-    let Some(group) = snapshot.service.group() else {
+    if snapshot.service.reading().is_none() {
         let output = rate("Output", summary.output_rate).detail("in the last minute");
         return vec![ready, output, errors.detail(since_start(Counter::ProduceErrors, "failed"))];
+    }
+    let lag = if let Some(group) = snapshot.service.group() {
+        Tile::optional("Lag", snapshot.lag().map(units::measured))
+            .detail(snapshot.time_lag().map(|time| format!("time lag {time}")).unwrap_or_default())
+            .tone(warning(snapshot.verdict().needs_attention()))
+            .link(ui::path("/groups", group.as_str()))
+    } else {
+        let lags = snapshot.reachable().filter_map(|(_, metrics)| metrics.lag.values().copied().reduce(|a, b| a + b));
+        Tile::optional("Lag", snapshot.figure(lags.reduce(f64::max), units::number)).detail("of the slowest instance")
     };
     let output = snapshot.figure(summary.output_rate, units::rate).map(|rate| format!("output {rate}"));
     let median = summary.latency_p50_seconds.map(|median| format!("median {}", units::latency(median)));
     let mut tiles = vec![
         ready.detail(snapshot.group.map(|group| units::plural(group.members, "group member")).unwrap_or_default()),
         rate("Input", summary.input_rate).detail(output.unwrap_or_else(|| "in the last minute".to_owned())),
-        Tile::optional("Lag", snapshot.lag().map(units::measured))
-            .detail(snapshot.time_lag().map(|time| format!("time lag {time}")).unwrap_or_default())
-            .tone(warning(snapshot.verdict().needs_attention()))
-            .link(ui::path("/groups", group.as_str())),
+        lag,
         errors.detail(since_start(Counter::Failed, "failed")),
         Tile::optional("Latency p99", summary.latency_p99_seconds.map(units::latency))
             .detail(median.unwrap_or_default()),
@@ -92,10 +98,13 @@ fn charts(snapshot: &Snapshot<'_>) -> Vec<Chart<'static>> {
         throughput = throughput.series(format!("written to {topic}"), Key::new(Metric::RecordsIn, topic));
     }
     let errors = Chart::new("Error rate", Unit::PerSecond).series("failed attempts", key(Metric::ErrorRate));
-    let Some(group) = snapshot.service.group() else { return vec![throughput, errors] };
-    let lag = Chart::new("Lag", Unit::Count).series(group.as_str(), Key::new(Metric::Lag, group.as_str()));
+    if snapshot.service.reading().is_none() {
+        return vec![throughput, errors];
+    }
+    let group = snapshot.service.group().map(topology::name::GroupId::as_str);
+    let lag = group.map(|group| Chart::new("Lag", Unit::Count).series(group, Key::new(Metric::Lag, group)));
     let latency = Chart::new("Handler latency", Unit::Seconds)
         .series("p50", key(Metric::LatencyP50))
         .series("p99", key(Metric::LatencyP99));
-    vec![throughput, lag, errors, latency]
+    [throughput].into_iter().chain(lag).chain([errors, latency]).collect()
 }

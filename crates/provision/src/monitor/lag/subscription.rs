@@ -20,7 +20,7 @@ pub struct Subscription {
 /// The subscriptions of all consumers and processors, and then of all sink connectors, in manifest order.
 pub fn subscriptions(topology: &Topology) -> Vec<Subscription> {
     let of = |service: &Service| {
-        let reading = service.reading()?;
+        let reading = service.membership()?;
         let topics = service.reads_as_group().map(|topic| topology[topic.value].name.to_string());
         Some(Subscription { group: reading.group.clone(), start: reading.start, topics: topics.collect() })
     };

@@ -210,7 +210,7 @@ pub(crate) fn validation_configs(topic: &Topic, side: Side) -> Vec<(String, Stri
 impl DesiredReader {
     /// `None` if the service names its group explicitly, because its author has then chosen where it starts.
     pub(crate) fn of(topology: &Topology, service: &Service) -> Option<Self> {
-        let reading = service.reading().filter(|reading| reading.group_named.is_none())?;
+        let reading = service.membership().filter(|reading| reading.group_named.is_none())?;
         let topics = service.reads_as_group().map(|topic| topology[topic.value].name.clone()).collect();
         let prefix = format!("{}-", topology.prefixed_name());
         let own = topology.flow_topics(service);

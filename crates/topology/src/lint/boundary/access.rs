@@ -186,7 +186,7 @@ fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
 fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for service in &topology.services {
-        let Some(reading) = service.reading() else { continue };
+        let Some(reading) = service.membership() else { continue };
         let is_shared = |known: &Known| matches!(known.target.declaration, Some(Declaration::Service(id)) if topology[id].group() == service.group());
         let effect = Effect::new(Action::Grant, "uses", reading.group_named.unwrap_or(service.declared));
         for known in resources.of_type(Resource::Group) {

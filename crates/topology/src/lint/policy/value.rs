@@ -66,7 +66,7 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
     let is_stateful = service.processor().is_some_and(Processor::has_state);
     Some(match property {
         Property::Guarantee if is_stateful => word(text_of(&Guarantee::ExactlyOnce)),
-        Property::Guarantee => word(text_of(&service.reading()?.guarantee)),
+        Property::Guarantee => word(text_of(&service.membership()?.guarantee)),
         Property::Start => word(text_of(&service.reading()?.start)),
         Property::OnError if service.command().is_none() || service.has_generated_code() => {
             word(text_of(&service.reading()?.on_error.then))
@@ -79,7 +79,7 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
             service.image.as_ref().map(|image| (image.value.clone(), image.location))
         }
         Property::Group => {
-            let reading = service.reading()?;
+            let reading = service.membership()?;
             Some((reading.group.to_string(), reading.group_named.unwrap_or(service.declared)))
         }
         Property::Principal => {

@@ -11,7 +11,7 @@ use rdkafka::error::KafkaError;
 use tokio::sync::oneshot;
 use tokio::task::block_in_place;
 
-use super::{Client, Member, Membership, REQUEST_TIMEOUT};
+use super::{Client, Member, Membership, REQUEST_TIMEOUT, broadcast};
 use crate::client::config;
 use crate::client::prefetch::Prefetch;
 use crate::client::standalone::StandaloneConsumer;
@@ -31,14 +31,14 @@ use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError, Shutdown};
 
 /// The maximum time that the thread blocks in one poll.
-const POLL_TIMEOUT: Duration = Duration::from_millis(100);
+pub(super) const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// How often the tasks' offsets are stored in the client, which commits them every second.
 const STORE_INTERVAL: Duration = Duration::from_millis(100);
 /// How often committed offsets are committed again. Brokers expire offsets some days after their last commit (7 by
 /// default), some even while the group is active, and an idle partition has no other commits.
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
 /// How often end offsets are requested for partitions whose fetching is suspended.
-const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
+pub(super) const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
 const ASSIGNOR: &str = "partition.assignment.strategy";
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -48,7 +48,7 @@ pub(crate) async fn run(
     membership: Membership,
     mut routes: Vec<Arc<dyn Route>>,
 ) -> Result<(), ServiceError> {
-    let Membership { group, start, .. } = membership;
+    let Membership { group, start, is_broadcast, .. } = membership;
     let names = |routes: &[Arc<dyn Route>]| routes.iter().map(|route| route.schemas().topic).collect();
     let sources: Vec<&'static str> = names(&routes);
     if let Some(failure_router) = &membership.failure_router {
@@ -67,14 +67,14 @@ pub(crate) async fn run(
     if !co_partitioning.is_empty() {
         config = config::for_group_member(config, service);
     }
-    if !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
-        // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
+    if is_broadcast || !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
+        // Catching up, merging partitions, watermarks and the idle timeout need to know when a partition is at its end.
         config.set("enable.partition.eof", "true");
     }
     let leading_topics: Vec<&'static str> =
         topics.iter().copied().filter(|topic| !co_partitioning.has(topic)).collect();
     let (transactions, handle) = (membership.transactions.clone(), Arc::clone(&membership.hooks.handle));
-    if transactions.is_some() {
+    if transactions.is_some() || is_broadcast {
         config.set("enable.auto.commit", "false");
     }
     let protocol = GroupProtocol::of(service.settings());
@@ -106,6 +106,16 @@ pub(crate) async fn run(
         state
     };
     config::await_topics(service, topics.clone(), state).await?;
+    if is_broadcast {
+        service.set_waiting_quietly(Need::Group, "fetching the offsets of the partitions");
+        service.readiness().started();
+        return on_own_thread(move || {
+            let outcome = broadcast::poll_until_shutdown(&client, &topics, start);
+            close(client);
+            outcome
+        })
+        .await;
+    }
     start::position(service, &client, start, &sources).await?;
     let member = client.context();
     let is_cooperative = config.get(ASSIGNOR) == Some(Assignor::CooperativeSticky.as_str());
@@ -117,8 +127,7 @@ pub(crate) async fn run(
     service.readiness().started();
     let (shutdown, is_static) = (service.shutdown().clone(), config.get("group.instance.id").is_some());
     let owners = OwnerWatch::new(config::client_config(service));
-    let (ended, end) = oneshot::channel();
-    let polling = move || {
+    on_own_thread(move || {
         let outcome = poll_until_shutdown(&client, &leading_topics, &topics, (owners, probe), &shutdown);
         // Leave the group, or just close a static member, before reporting the outcome to the service.
         if is_static {
@@ -126,8 +135,14 @@ pub(crate) async fn run(
         } else {
             leave(client)
         }
-        ended.send(outcome).ok();
-    };
+        outcome
+    })
+    .await
+}
+
+async fn on_own_thread(poll: impl FnOnce() -> Result<(), ServiceError> + Send + 'static) -> Result<(), ServiceError> {
+    let (ended, end) = oneshot::channel();
+    let polling = move || drop(ended.send(poll()));
     thread::Builder::new().name("consumer".to_owned()).spawn(polling).map_err(ServiceError::Threads)?;
     end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
 }
@@ -236,7 +251,7 @@ fn poll_until_shutdown(
 
 impl Member {
     /// Handles an error from polling. Errors are transient unless the client has failed fatally.
-    fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
+    pub(super) fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
         if let Some((code, reason)) = client.client().fatal_error() {
             return Err(ServiceError::Fatal { reason: self.protocol.explain(code, reason) });
         }

@@ -23,6 +23,11 @@ interface Codec<T> {
         return decode(bytes, waiter, arrived);
     }
 
+    /** The schema that a payload names, for which it waits as {@code decode} does; null without a registered id. */
+    default Registry.@Nullable Writer writerOf(byte[] bytes, Waiter waiter, long arrived) {
+        return null;
+    }
+
     /** Looks up the ids of the schemas. Those that are only read need not be registered. */
     default void lookUp(Waiter waiter, boolean isWritten) {}
 

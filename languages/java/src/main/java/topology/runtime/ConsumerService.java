@@ -4,6 +4,7 @@ package topology.runtime;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -58,6 +59,10 @@ public final class ConsumerService {
     /** Whether output inherits the header with a name. */
     Predicate<String> inherits = name -> true;
 
+    /** The topics whose undeclared types are ignored, each with its type header; null if schema ids name the types. */
+    final Map<Topic<?, ?>, @Nullable String> typeFilters = new HashMap<>();
+
+    boolean isBroadcast;
     boolean startsAtLatest;
     int batch = 1;
     Duration batchWait = Duration.ZERO;
@@ -141,6 +146,24 @@ public final class ConsumerService {
         return this;
     }
 
+    /** Ignores the values of a topic whose schema has the format of one of the topic's, but another name. */
+    public ConsumerService ignoreUnknownSchemas(Topic<?, ?> topic) {
+        typeFilters.put(topic, null);
+        return this;
+    }
+
+    /** Ignores the records of a topic in which this header has a value that the topic does not declare. */
+    public ConsumerService ignoreUnknownHeader(Topic<?, ?> topic, String header) {
+        typeFilters.put(topic, header);
+        return this;
+    }
+
+    /** Gives this instance the records of all partitions. It joins no group, and commits nothing. */
+    public ConsumerService broadcast() {
+        isBroadcast = true;
+        return this;
+    }
+
     /** Makes a new group start at the end of its topics. */
     public ConsumerService startAtLatest() {
         startsAtLatest = true;
@@ -190,6 +213,9 @@ public final class ConsumerService {
             own.put("auto.offset.reset", "none");
             Map<String, Object> reading = connection.clients.consumer(
                     connection.namespace.prefix() + group, connection.instance, assignor, own);
+            if (isBroadcast) {
+                reading.keySet().removeAll(Set.of("group.id", "group.instance.id", "group.remote.assignor"));
+            }
             Producer<byte[], byte[]> producer = pipeline.outputs.names().isEmpty()
                     ? null
                     : ClusterWatch.connect(

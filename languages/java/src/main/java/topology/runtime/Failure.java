@@ -19,6 +19,9 @@ record Failure(
         boolean isRetryable,
         boolean isRecordsFault,
         @Nullable Throwable cause) {
+    /** Neither a failure nor a success: the consumer ignores the record, because its type is not declared. */
+    static final Failure UNKNOWN_TYPE = new Failure("poison", "its type is not declared", false, true, null);
+
     private static final int MAX_CAUSES = 10;
 
     static Failure poison(DecodeException error) {

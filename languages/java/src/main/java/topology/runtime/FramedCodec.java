@@ -29,7 +29,7 @@ import topology.runtime.codec.SchemaType;
 
 final class FramedCodec<T> implements Codec<T> {
     private static final Logger LOG = LoggerFactory.getLogger(FramedCodec.class);
-    private static final int HEADER_LENGTH = 5;
+    static final int HEADER_LENGTH = 5;
     /** How long a missing schema is requested again, because a follower of the registry may lag behind. */
     private static final long LAG_NANOS = TimeUnit.SECONDS.toNanos(5);
 
@@ -38,7 +38,7 @@ final class FramedCodec<T> implements Codec<T> {
     /** Arbitrary bytes can look like any id. */
     private static final int MAX_UNREGISTERED = 1000;
 
-    private record Reading<T>(int id, Function<byte[], T> decoder) {}
+    private record Reading<T>(int id, Registry.Writer writer, Function<byte[], T> decoder) {}
 
     /** A schema that the service was compiled with. */
     private final class Local<B> {
@@ -98,7 +98,9 @@ final class FramedCodec<T> implements Codec<T> {
             frame = found.array();
             Function<byte[], T> decoder =
                     isProtobuf ? messages(id, contract.source().text()) : bytes -> read(bytes, HEADER_LENGTH);
-            readings.put(id, new Reading<>(id, decoder));
+            Registry.Writer own = new Registry.Writer(
+                    contract.kind().name(), contract.source().text(), List.of());
+            readings.put(id, new Reading<>(id, own, decoder));
             return found.array();
         }
     }
@@ -140,6 +142,19 @@ final class FramedCodec<T> implements Codec<T> {
 
     @Override
     public T decode(byte[] bytes, Waiter waiter, long arrived) {
+        return reading(bytes, waiter, arrived).decoder().apply(bytes);
+    }
+
+    @Override
+    public Registry.@Nullable Writer writerOf(byte[] bytes, Waiter waiter, long arrived) {
+        try {
+            return reading(bytes, waiter, arrived).writer();
+        } catch (DecodeException e) {
+            return null;
+        }
+    }
+
+    private Reading<T> reading(byte[] bytes, Waiter waiter, long arrived) {
         if (bytes.length < HEADER_LENGTH || bytes[0] != 0) {
             String found = bytes.length < HEADER_LENGTH
                     ? bytes.length + " bytes"
@@ -153,7 +168,7 @@ final class FramedCodec<T> implements Codec<T> {
             reading = readings.get(id);
             last = reading = reading != null ? reading : fetch(id, waiter, arrived);
         }
-        return reading.decoder().apply(bytes);
+        return reading;
     }
 
     /**
@@ -203,7 +218,7 @@ final class FramedCodec<T> implements Codec<T> {
                 List<String> subjects = locals.stream().map(it -> it.subject).toList();
                 Registry.Writer writer =
                         ask(() -> side.registry().schema(id, subjects), what, waiter, arrived + LAG_NANOS, false);
-                return readings.computeIfAbsent(id, unused -> new Reading<>(id, decoder(id, writer)));
+                return readings.computeIfAbsent(id, unused -> new Reading<>(id, writer, decoder(id, writer)));
             } catch (RegistryException e) {
                 if (unregistered.size() >= MAX_UNREGISTERED) {
                     unregistered.clear();

@@ -33,7 +33,6 @@ import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InconsistentGroupProtocolException;
 import org.apache.kafka.common.errors.InterruptException;
-import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.jspecify.annotations.Nullable;
@@ -59,9 +58,6 @@ final class GroupMember implements ConsumerRebalanceListener {
 
     private static final Duration JOIN_BACKOFF = Duration.ofSeconds(2);
     private static final long COMMIT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
-    private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
-    /** Some brokers expire the offset of an idle partition although its group is active. */
-    private static final long RENEW_INTERVAL_NANOS = TimeUnit.HOURS.toNanos(1);
 
     private final Pipeline pipeline;
     private final Context context;
@@ -72,7 +68,11 @@ final class GroupMember implements ConsumerRebalanceListener {
     /** With the group protocol `consumer`, the cluster assigns the partitions, and a rejoin changes nothing. */
     private final boolean rejoins;
 
+    /** Set if the service joins no group. */
+    private final @Nullable Broadcast broadcast;
+
     private final Positions positions;
+    private final Commits commits;
     private final Refetcher refetcher;
     private final Progress progress;
     private final FetchWait fetchWait;
@@ -91,7 +91,6 @@ final class GroupMember implements ConsumerRebalanceListener {
     private final Readiness.Stall refused;
     private long tickAt = System.nanoTime();
     private long markersAt = System.nanoTime();
-    private long renewedAt = System.nanoTime();
     private long refusedAt;
     /** The last segment of the previous poll of a backlog. */
     private @Nullable Segment paced;
@@ -108,7 +107,9 @@ final class GroupMember implements ConsumerRebalanceListener {
         context = pipeline.context;
         group = connection.namespace.prefix() + pipeline.service.group;
         stopsAtGap = connection.stopsAtGap;
+        broadcast = pipeline.service.isBroadcast ? new Broadcast(pipeline, cluster) : null;
         positions = new Positions(consumer, cluster);
+        commits = new Commits(consumer, positions, context);
         refetcher = new Refetcher(consumer, connection.clients);
         progress = new Progress(pipeline, cluster, connection.stuckAfter);
         fetchWait = new FetchWait(consumer, connection.clients);
@@ -129,15 +130,9 @@ final class GroupMember implements ConsumerRebalanceListener {
     /** Consumes until the service stops, commits, and closes the consumer. */
     void run() {
         try {
-            joining.expect("joining the consumer group");
-            List<String> sources = pipeline.inputs.values().stream()
-                    .filter(it -> it.route() != null)
-                    .map(Pipeline.Input::name)
-                    .toList();
-            while (pipeline.service.startsAtLatest && !tolerate(() -> positions.commitEnds(sources))) {
+            while (!tolerate(broadcast == null ? this::subscribe : () -> beginBroadcast(broadcast))) {
                 context.waiter().pause(POLL);
             }
-            consumer.subscribe(pipeline.inputs.keySet(), this);
             context.markStarted();
             loop.run(() -> tolerate(this::step));
         } finally {
@@ -150,6 +145,37 @@ final class GroupMember implements ConsumerRebalanceListener {
             closeConsumer();
             Stream.of(inOrder, byKey).filter(Objects::nonNull).forEach(ExecutorService::shutdown);
         }
+    }
+
+    private void subscribe() {
+        joining.expect("joining the consumer group");
+        if (pipeline.service.startsAtLatest) {
+            positions.commitEnds(pipeline.inputs.values().stream()
+                    .filter(it -> it.route() != null)
+                    .map(Pipeline.Input::name)
+                    .toList());
+        }
+        consumer.subscribe(pipeline.inputs.keySet(), this);
+    }
+
+    private void beginBroadcast(Broadcast all) {
+        all.begin(positions);
+        assign(all);
+    }
+
+    /** Follows the partitions of the topics of a broadcast consumer. */
+    private void assign(Broadcast all) {
+        Set<TopicPartition> partitions = all.partitions(tasks.keySet());
+        if (partitions.equals(tasks.keySet())) {
+            return;
+        }
+        remove(tasks.keySet().stream().filter(it -> !partitions.contains(it)).toList())
+                .forEach(task -> task.queues.cancel());
+        consumer.assign(partitions);
+        partitions.removeAll(tasks.keySet());
+        partitions.forEach(it -> begin(it, cluster.topicIds.get(it.topic()), all.takeStart(it), 0));
+        shareMemory();
+        onPartitionsAssigned(partitions);
     }
 
     /** A static member stays in its group. The replacement of this overload needs kafka-clients 4.1. */
@@ -190,6 +216,9 @@ final class GroupMember implements ConsumerRebalanceListener {
         boolean isAnyPaused = false;
         boolean isAnyStale = false;
         tasks.values().forEach(PartitionTask::settle);
+        if (broadcast != null) {
+            broadcast.report(tasks);
+        }
         unreadable.retain(tasks, now);
         backpressure.update(tasks.values(), cluster.ends, now);
         for (PartitionTask task : List.copyOf(tasks.values())) {
@@ -393,9 +422,10 @@ final class GroupMember implements ConsumerRebalanceListener {
                 + "] were deleted before they were read, by retention or by a request";
         task.input.metrics().lost.add(to - from);
         if (stopsAtGap) {
+            String reset = "run `topology offsets reset " + context.service() + " --topic " + partition.topic()
+                    + " --partition " + partition.partition() + " --to earliest`";
             throw new ServiceException(what + "\n  help: the results would lack these records, and TOPOLOGY_ON_GAP is "
-                    + "`stop`. To continue without them, run `topology offsets reset " + context.service() + " --topic "
-                    + partition.topic() + " --partition " + partition.partition() + " --to earliest`");
+                    + "`stop`. To continue without them, " + (broadcast == null ? reset : "restart the service"));
         }
         warn(what + "; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop");
         consumer.seek(partition, to);
@@ -419,43 +449,19 @@ final class GroupMember implements ConsumerRebalanceListener {
                 begin(task.partition, id, 0, 0);
             }
         }
-        if (tickAt - renewedAt >= RENEW_INTERVAL_NANOS) {
-            renewedAt = tickAt;
-            tasks.values().forEach(task -> task.committed = -1);
-        }
-        Map<PartitionTask, Long> sent = new HashMap<>();
-        tasks.values().stream().filter(task -> task.next != task.committed).forEach(task -> sent.put(task, task.next));
-        if (!sent.isEmpty()) {
-            consumer.commitAsync(offsets(sent.keySet()), (unused, error) -> {
-                if (error == null) {
-                    sent.forEach((task, offset) -> task.committed = offset);
-                } else {
-                    commitFailed(error);
-                }
-            });
+        if (broadcast != null) {
+            assign(broadcast);
+        } else {
+            commits.commitAsync(tasks.values(), tickAt);
+            if (owners.update(tasks.keySet(), tickAt) && rejoins) {
+                consumer.enforceRebalance("a partition has no owner");
+            }
         }
         shareMemory();
         progress.update(tasks.values());
         fetchWait.update(tickAt);
-        if (owners.update(tasks.keySet(), tickAt) && rejoins) {
-            consumer.enforceRebalance("a partition has no owner");
-        }
         if (System.nanoTime() - refusedAt > 3 * COMMIT_INTERVAL_NANOS) {
             refused.close();
-        }
-    }
-
-    private Map<TopicPartition, OffsetAndMetadata> offsets(Collection<PartitionTask> of) {
-        return of.stream()
-                .collect(Collectors.toMap(
-                        task -> task.partition, task -> positions.toCommit(task.partition, task.next, task.topicId)));
-    }
-
-    private void commitFailed(Exception error) {
-        context.metrics.commitsFailed.increment();
-        // The next commit after a rebalance succeeds.
-        if (!(error instanceof RebalanceInProgressException)) {
-            warn("cannot commit offsets, so their records may be processed again: " + Failure.describe(error));
         }
     }
 
@@ -472,14 +478,8 @@ final class GroupMember implements ConsumerRebalanceListener {
             Threads.await(() -> released.stream().allMatch(task -> task.unacknowledged() == 0), Context.FLUSH_TIMEOUT);
         }
         released.forEach(PartitionTask::settle);
-        List<PartitionTask> advanced =
-                released.stream().filter(task -> task.next != task.committed).toList();
-        try {
-            if (!advanced.isEmpty()) {
-                consumer.commitSync(offsets(advanced), COMMIT_TIMEOUT);
-            }
-        } catch (KafkaException e) {
-            commitFailed(e);
+        if (broadcast == null) {
+            commits.commitSync(released);
         }
         return released.stream().mapToInt(PartitionTask::unacknowledged).sum();
     }

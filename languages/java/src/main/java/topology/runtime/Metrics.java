@@ -28,6 +28,7 @@ final class Metrics {
         final LongAdder failed = new LongAdder();
         final LongAdder retried = new LongAdder();
         final LongAdder skipped = new LongAdder();
+        final LongAdder ignored = new LongAdder();
         final LongAdder postponed = new LongAdder();
         final LongAdder dead = new LongAdder();
         final LongAdder lost = new LongAdder();
@@ -82,6 +83,7 @@ final class Metrics {
         out.counters("failed", "Failed processing attempts, including poison records.", consumed, it -> it.failed);
         out.counters("retried", "Processing attempts after the first.", consumed, it -> it.retried);
         out.counters("skipped", "Records skipped by `on_error: then: skip`.", consumed, it -> it.skipped);
+        out.counters("ignored", "Records of undeclared types that were ignored.", consumed, it -> it.ignored);
         out.counters("postponed", "Records sent to a retry topic.", consumed, it -> it.postponed);
         out.counters("dead", "Records written to the dead-letter queue (DLQ).", consumed, it -> it.dead);
         out.counters("lost", "Offsets that were deleted before the service read them.", consumed, it -> it.lost);

@@ -4,7 +4,7 @@ package topology.runtime;
 
 /** What a consumer did with a record. */
 public enum Outcome {
-    /** The handler returned. */
+    /** The handler returned, or the consumer ignores the type of the record. */
     DONE,
     /** The record failed, and {@code then: skip} applied. */
     SKIPPED,

@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.jspecify.annotations.Nullable;
 
 final class Pipeline {
@@ -19,7 +20,14 @@ final class Pipeline {
     private static final int HEADER_BYTES = 64 << 10;
 
     /** A source topic with its codecs and its handler. */
-    record Route<K, V>(TopicBinding<K, V> binding, ConsumerService.Subscription<K, V> subscription) {}
+    record Route<K, V>(
+            TopicBinding<K, V> binding,
+            ConsumerService.Subscription<K, V> subscription,
+            @Nullable TypeFilter filter) {
+        boolean ignores(ConsumerRecord<byte[], byte[]> record, Waiter waiter, long arrived) {
+            return filter != null && filter.ignores(record, waiter, arrived);
+        }
+    }
 
     /**
      * A topic that the service reads. A retry topic has no route, and its records wait for the delay. {@code next} is
@@ -80,9 +88,13 @@ final class Pipeline {
         inputs.put(name, new Input(name, route, delay, next, context.metrics.consumed(name)));
     }
 
-    private static <K, V> Route<K, V> route(
+    private <K, V> Route<K, V> route(
             ConsumerService.Subscription<K, V> subscription, Connection.Namespace namespace, Registry registry) {
-        return new Route<>(new TopicBinding<>(subscription.topic(), namespace, registry), subscription);
+        TopicBinding<K, V> binding = new TopicBinding<>(subscription.topic(), namespace, registry);
+        TypeFilter filter = service.typeFilters.containsKey(binding.topic)
+                ? new TypeFilter(binding, service.typeFilters.get(binding.topic))
+                : null;
+        return new Route<>(binding, subscription, filter);
     }
 
     /** Looks up all schema ids, and waits while the registry is down. */

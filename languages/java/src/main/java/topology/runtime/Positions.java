@@ -67,6 +67,10 @@ final class Positions {
         return partitions.isEmpty() ? Map.of() : consumer.beginningOffsets(partitions, TIMEOUT);
     }
 
+    Map<TopicPartition, Long> ends(Collection<TopicPartition> partitions) {
+        return consumer.endOffsets(partitions, TIMEOUT);
+    }
+
     /**
      * Implements {@code start: latest} by committing the end of each topic that the group has never read. With Kafka's
      * {@code auto.offset.reset=latest}, a restart before the first commit would skip records.

@@ -59,6 +59,11 @@ final class RecordProcessor implements AutoCloseable {
      */
     Outcome process(ConsumerRecord<byte[], byte[]> record, long arrived) {
         Failure failure = attempt(record, 1, arrived);
+        // This must not close the circuit breaker, because no handler has succeeded.
+        if (failure == Failure.UNKNOWN_TYPE) {
+            input.metrics().ignored.increment();
+            return Outcome.DONE;
+        }
         return failure == null ? succeeded() : retry(record, failure, arrived);
     }
 
@@ -69,13 +74,20 @@ final class RecordProcessor implements AutoCloseable {
         Failure failure;
         try {
             for (ConsumerRecord<byte[], byte[]> record : records) {
-                messages.add(route.binding().decode(record, record, 1, host, arrived));
+                if (!route.ignores(record, host, arrived)) {
+                    messages.add(route.binding().decode(record, record, 1, host, arrived));
+                }
+            }
+            if (messages.isEmpty()) {
+                input.metrics().ignored.add(records.size());
+                return true;
             }
             failure = call(route, messages.get(0), Collections.unmodifiableList(messages));
         } catch (DecodeException e) {
             failure = Failure.poison(e);
         }
         if (failure == null) {
+            input.metrics().ignored.add(records.size() - messages.size());
             succeeded();
         } else {
             LOG.info(
@@ -107,6 +119,9 @@ final class RecordProcessor implements AutoCloseable {
             ConsumerRecord<?, ?> source,
             int number,
             long arrived) {
+        if (route.ignores(original, host, arrived)) {
+            return Failure.UNKNOWN_TYPE;
+        }
         Message<K, V> message;
         try {
             message = route.binding().decode(original, source, number, host, arrived);
@@ -272,11 +287,14 @@ final class RecordProcessor implements AutoCloseable {
         String policy = failure.isRecordsFault()
                 ? "; to dead-letter all such records, set `on_error: { then: dead_letter }`"
                 : "";
+        String help = pipeline.service.isBroadcast
+                ? "fix the cause and restart. A broadcast consumer has no offsets to move; to skip all such records, "
+                        + "set `on_error: { then: skip }`"
+                : "fix the cause and restart: the record was not committed and will be redelivered. To skip it, run "
+                        + "`topology offsets skip " + pipeline.service.name + " " + record.topic() + ":"
+                        + record.partition() + ":" + record.offset() + "`" + policy;
         return new ServiceException(
-                "record at " + position(record) + key + ": " + failure.message()
-                        + "\n  help: fix the cause and restart: the record was not committed and will be redelivered. "
-                        + "To skip it, run `topology offsets skip " + pipeline.service.name + " " + record.topic() + ":"
-                        + record.partition() + ":" + record.offset() + "`" + policy,
+                "record at " + position(record) + key + ": " + failure.message() + "\n  help: " + help,
                 failure.cause());
     }
 

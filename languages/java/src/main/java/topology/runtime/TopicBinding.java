@@ -182,6 +182,10 @@ public final class TopicBinding<K, V> {
         }
     }
 
+    Registry.@Nullable Writer valueWriter(byte[] bytes, Waiter waiter, long arrived) {
+        return values.writerOf(bytes, waiter, arrived);
+    }
+
     private static <T> @Nullable T absent(Format<T> format) {
         if (!format.isNullable) {
             throw new DecodeException("it is null");
