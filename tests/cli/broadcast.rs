@@ -6,7 +6,7 @@ use std::path::Path;
 use tempfile::TempDir;
 use topology_tests::binary::{self, assert_contains};
 use topology_tests::cluster::Cluster;
-use topology_tests::{ports, project};
+use topology_tests::project;
 
 fn manifest(keys: &str) -> TempDir {
     project::manifest(&format!(
@@ -68,7 +68,7 @@ fn a_broadcast_consumer_has_no_group_in_lint_acls_exports_and_costs() {
 #[test]
 fn commands_say_that_a_broadcast_consumer_has_no_offsets() {
     let folder = manifest("broadcast: true");
-    let cluster = Cluster::serve(&folder.path().join("cluster"), &ports::free::<1>(), &["--ephemeral"]);
+    let cluster = Cluster::in_memory(&folder.path().join("cluster"));
     let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers.as_str())];
     for line in ["offsets show cache", "offsets reset cache --to earliest", "replay cache --from 1h", "dlq list cache"]
     {

@@ -72,7 +72,7 @@ fn start_replay(cluster: &dyn Servers) -> Service {
 }
 
 /// Starts a replay, after adding a row to a store so that there is something to replace. Returns when it requests the
-/// savepoint.
+/// savepoint, or has exited.
 fn start_replay_with(mut command: Command, cluster: &dyn Servers) -> Service {
     let row = poll::until("the store has a row", 60, || {
         let rows = admin::committed_messages(cluster, CHANGELOG).into_iter().filter(|row| row.payload().is_some());
@@ -89,7 +89,6 @@ fn start_replay_with(mut command: Command, cluster: &dyn Servers) -> Service {
     poll::until("the replay has caught up", 300, || {
         if replay.has_exited() || replay.output().contains(PAUSING) { Ok(()) } else { Err(replay.output()) }
     });
-    replay.wait_for(PAUSING, 1);
     replay
 }
 
@@ -107,6 +106,7 @@ pub(crate) fn a_replay_under_traffic_changes_no_result(cluster: &dyn Servers) {
     let traffic = Traffic::start(cluster);
     poll::until("timers have fired", 60, || super::rows(cluster, "visits").pop().ok_or_else(String::new));
     let mut replay = start_replay(cluster);
+    replay.wait_for(PAUSING, 1);
     replay.wait_for(PAUSED, 1);
     for instance in instances {
         assert_eq!(late_records(&instance), [0, 0], "{}", instance.output());
@@ -134,6 +134,7 @@ pub(crate) fn an_admin_replay_under_traffic_changes_no_result(cluster: &dyn Serv
     let mut command = Command::new(&Project::shared().program);
     command.args(["admin", "replay"]);
     let mut replay = start_replay_with(command, cluster);
+    replay.wait_for(PAUSING, 1);
     replay.wait_for(PAUSED, 1);
     drop(instances.map(Service::stop));
     assert_eq!(replay.wait_exit(), 0, "{}", replay.output());

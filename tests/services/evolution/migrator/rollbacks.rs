@@ -170,7 +170,9 @@ pub(crate) fn a_remote_rollout_outlasts_an_outage_and_compaction() {
         expect_totals(&cluster, (sales, sales), &instances.each_ref());
         run_printed(&format!("`topology apply --delete-values {DELETED}`"), wanted, &cluster);
         cluster.broker(1).stop().expect("the broker runs");
-        instances.iter().for_each(|instance| instance.wait_for("no broker can be reached", 1));
+        for instance in &instances {
+            instance.wait_for("no broker can be reached", 1);
+        }
         cluster.broker(1).start().expect("the broker is stopped");
         let (new, sold) = under_traffic(&cluster, || {
             let new = [0, 1].map(|number| {
