@@ -132,10 +132,10 @@ fn subscription(names: &Names<'_>, consumer: &Consumer, topic: TopicId, route: &
         TypeSource::Header(name) => quote!(.ignoring_unknown_header(#name)),
     });
     match consumer.batch {
-        None => quote!(.handler(topics::#constant #filter, routes::#route(Arc::clone(&handler)))),
+        None => quote!(.handler(topics::#constant #filter, routes::#route(Clone::clone(&handler)))),
         Some(max_records) => {
             let max_records = record_limit(max_records);
-            quote!(.batch_handler(topics::#constant #filter, #max_records, routes::#route(Arc::clone(&handler))))
+            quote!(.batch_handler(topics::#constant #filter, #max_records, routes::#route(Clone::clone(&handler))))
         }
     }
 }

@@ -46,6 +46,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer, example: &
             pub use topology_runtime::Asking;
         }
     });
+    let constructors = constructors();
     let handle_doc = format!(" Sends the records of `{}`; cheap to clone, usable from any task.", service.name);
     let run_doc =
         format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
@@ -73,29 +74,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer, example: &
         }
 
         impl #handle {
-            /// Connects inside an application, and waits until the topics exist and their schemas are registered.
-            ///
-            /// # Errors
-            ///
-            /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
-            pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
-                Ok(Self { producer: producer().connect_now(config).await? })
-            }
-
-            /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
-            ///
-            /// # Errors
-            ///
-            /// Fails if the configuration is not valid, or outside a Tokio runtime.
-            pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
-                Ok(Self { producer: producer().connect_lazy(config)? })
-            }
-
-            /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
-            pub fn in_memory() -> Self {
-                Self { producer: producer().in_memory() }
-            }
-
+            #constructors
             #methods
             #(#command_methods)*
 
@@ -162,6 +141,33 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer, example: &
             Fut: Future<Output = Result<(), HandlerError>> + Send,
         {
             producer().run_in_memory(limit, |producer, context| service(#handle { producer }, context))
+        }
+    }
+}
+
+fn constructors() -> TokenStream {
+    quote! {
+        /// Connects inside an application, and waits until the topics exist and their schemas are registered.
+        ///
+        /// # Errors
+        ///
+        /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+        pub async fn connect_now(config: embed::Config) -> Result<Self, embed::Error> {
+            Ok(Self { producer: producer().connect_now(config).await? })
+        }
+
+        /// Returns at once, and connects in the background. Until then, each record waits for up to the connect timeout.
+        ///
+        /// # Errors
+        ///
+        /// Fails if the configuration is not valid, or outside a Tokio runtime.
+        pub fn connect_lazy(config: embed::Config) -> Result<Self, embed::Error> {
+            Ok(Self { producer: producer().connect_lazy(config)? })
+        }
+
+        /// A client for a test, which needs no cluster. [`written`](Self::written) returns its records.
+        pub fn in_memory() -> Self {
+            Self { producer: producer().in_memory() }
         }
     }
 }

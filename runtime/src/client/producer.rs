@@ -139,14 +139,14 @@ impl Producer {
 
     /// A producer that stores its records in memory.
     pub(crate) fn in_memory(topics: &[TopicSchemas]) -> Self {
-        let client = Target::Memory(MemorySink::of(topics));
+        let client = Target::Memory(Box::new(MemorySink::of(topics)));
         Self::of(client, topics, config::largest_record(topics) as usize, false)
     }
 
     /// An in-memory producer that writes transactions with the clients that `connect` creates.
     #[cfg(test)]
     pub(crate) fn simulated(topics: &[TopicSchemas], connect: target::Connect) -> Self {
-        let client = Target::Memory(MemorySink::of(topics).with(connect));
+        let client = Target::Memory(Box::new(MemorySink::of(topics).with(connect)));
         Self::of(client, topics, config::largest_record(topics) as usize, true)
     }
 

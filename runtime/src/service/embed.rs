@@ -1,8 +1,9 @@
 //! Runs services inside an application that has its own `main`.
 //!
 //! [`Consumer::spawn`](crate::Consumer::spawn), [`Processor::spawn`](crate::Processor::spawn) and
-//! [`Producer::service`](crate::Producer::service) return a [`ServiceHandle`]. Handlers run on the application's Tokio runtime.
-//! Nothing here installs a signal handler or a tracing subscriber, opens a port, reads the command line or exits the process.
+//! [`Producer::service`](crate::Producer::service) return a [`ServiceHandle`]. Handlers run on the application's Tokio
+//! runtime. Nothing here installs a signal handler or a tracing subscriber, opens a port, reads the command line or exits
+//! the process.
 //!
 //! Await [`ServiceHandle::shutdown`] before `main` returns: it reports whether queued records were delivered.
 
@@ -31,9 +32,8 @@ pub use error::{Error, ErrorKind};
 pub use handle::{Health, ServiceHandle};
 pub use probes::router;
 
-/// A connected client together with its running service. It dereferences to the client, and is cheap to clone.
+/// What `connect`, the earlier form of `connect_now`, returns. It dereferences to the client, and is cheap to clone.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Connected<C> {
     client: C,
     service: ServiceHandle,

@@ -23,13 +23,14 @@ pub(crate) fn a_lazy_producer_waits_for_its_cluster() {
     cluster.broker(1).stop().expect("the broker runs");
     let patient = connect(config.clone().connect_timeout(Duration::from_mins(2))).expect("it needs no broker");
     let hasty = connect(config.connect_timeout(Duration::from_millis(200))).expect("it needs no broker");
-    let early = Vec::from_iter((0..300).map(|number| number.to_string()));
+    let early: Vec<String> = (0..300).map(|number| number.to_string()).collect();
     let (values, local) = (early.clone(), tokio::task::LocalSet::new());
     // One thread polls these tasks in order, up to the wait.
-    let waiting = Vec::from_iter(values.into_iter().map(|value| {
+    let waiting = values.into_iter().map(|value| {
         let patient = patient.clone();
         local.spawn_local(async move { patient.record(&ORDERS, Lent(&()), Lent(&*value)).partition(2).await })
-    }));
+    });
+    let waiting: Vec<_> = waiting.collect();
 
     let refused = local.block_on(&runtime, hasty.send(&ORDERS, &(), "refused"));
     assert!(matches!(&refused, Err(SendError::Unavailable { reason, .. }) if reason.contains("did not connect")));

@@ -92,10 +92,10 @@ impl Flow<'_> {
         };
         Some(quote! {
             .enrich(topics::#constant, topology_runtime::Bounds { concurrency: #concurrency, deadline: #deadline }, {
-                let handler = std::sync::Arc::clone(&handler);
+                let handler = Clone::clone(&handler);
                 move |key, event| {
                     #value
-                    let handler = std::sync::Arc::clone(&handler);
+                    let handler = Clone::clone(&handler);
                     #response
                 }
             })

@@ -46,7 +46,7 @@ class ModelSchema(Schema):
 
         def encode(value: Any) -> bytes:
             if self.python_type is not None and not isinstance(value, self.python_type):
-                raise mistyped(self.python_type.__name__, value)
+                raise mistyped(f"{self.python_type.__module__}.{self.python_type.__name__}", value)
             try:
                 body: bytes = self._adapter.dump_json(value, by_alias=True, warnings="error")
             except RuntimeError as error:

@@ -21,7 +21,7 @@ use crate::service::ServiceError;
 
 pub(crate) enum Target {
     Cluster(ProducerClient),
-    Memory(MemorySink),
+    Memory(Box<MemorySink>),
 }
 
 /// Stores records in memory, and acknowledges each immediately.

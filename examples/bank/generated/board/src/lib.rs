@@ -83,5 +83,5 @@ pub fn consumer(handler: impl Board) -> Consumer {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .handler(topics::BALANCES, routes::BalancesRoute(Arc::clone(&handler)))
+        .handler(topics::BALANCES, routes::BalancesRoute(Clone::clone(&handler)))
 }

@@ -115,7 +115,10 @@ pub fn consumer(handler: impl Helpdesk) -> Consumer {
             backoff_max: Duration::from_secs(30),
             then: Then::Skip,
         })
-        .handler(topics::TRACKING, routes::TrackingRoute(Arc::clone(&handler)))
-        .handler(topics::NOTIFICATIONS, routes::NotificationsRoute(Arc::clone(&handler)))
-        .handler(topics::CLAIMS, routes::ClaimsRoute(Arc::clone(&handler)))
+        .handler(topics::TRACKING, routes::TrackingRoute(Clone::clone(&handler)))
+        .handler(
+            topics::NOTIFICATIONS,
+            routes::NotificationsRoute(Clone::clone(&handler)),
+        )
+        .handler(topics::CLAIMS, routes::ClaimsRoute(Clone::clone(&handler)))
 }

@@ -91,5 +91,5 @@ pub fn consumer(handler: impl Billing) -> Consumer {
             then: Then::DeadLetter,
         })
         .failure_topics(FAILURE_TOPICS)
-        .handler(topics::PAYMENTS, routes::PaymentsRoute(Arc::clone(&handler)))
+        .handler(topics::PAYMENTS, routes::PaymentsRoute(Clone::clone(&handler)))
 }

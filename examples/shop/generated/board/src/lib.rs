@@ -102,7 +102,7 @@ pub fn consumer(handler: impl Board) -> Consumer {
         })
         .handler(
             topics::REVENUE_PER_MINUTE,
-            routes::RevenuePerMinuteRoute(Arc::clone(&handler)),
+            routes::RevenuePerMinuteRoute(Clone::clone(&handler)),
         )
-        .handler(topics::NOTE_WORDS, routes::NoteWordsRoute(Arc::clone(&handler)))
+        .handler(topics::NOTE_WORDS, routes::NoteWordsRoute(Clone::clone(&handler)))
 }

@@ -206,12 +206,12 @@ pub fn consumer(handler: impl Accounts) -> Consumer {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .handler(topics::POSTAGE, routes::PostageRoute(Arc::clone(&handler)))
-        .handler(topics::LOADS, routes::LoadsRoute(Arc::clone(&handler)))
-        .handler(topics::DAYS, routes::DaysRoute(Arc::clone(&handler)))
-        .handler(topics::MOVES, routes::MovesRoute(Arc::clone(&handler)))
-        .handler(topics::OWED, routes::OwedRoute(Arc::clone(&handler)))
-        .handler(topics::REPRICINGS, routes::RepricingsRoute(Arc::clone(&handler)))
-        .handler(topics::VANS, routes::VansRoute(Arc::clone(&handler)))
-        .handler(topics::TRUCKS, routes::TrucksRoute(Arc::clone(&handler)))
+        .handler(topics::POSTAGE, routes::PostageRoute(Clone::clone(&handler)))
+        .handler(topics::LOADS, routes::LoadsRoute(Clone::clone(&handler)))
+        .handler(topics::DAYS, routes::DaysRoute(Clone::clone(&handler)))
+        .handler(topics::MOVES, routes::MovesRoute(Clone::clone(&handler)))
+        .handler(topics::OWED, routes::OwedRoute(Clone::clone(&handler)))
+        .handler(topics::REPRICINGS, routes::RepricingsRoute(Clone::clone(&handler)))
+        .handler(topics::VANS, routes::VansRoute(Clone::clone(&handler)))
+        .handler(topics::TRUCKS, routes::TrucksRoute(Clone::clone(&handler)))
 }

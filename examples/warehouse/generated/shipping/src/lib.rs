@@ -177,9 +177,9 @@ pub fn processor(handler: impl Shipping) -> Processor {
                 deadline: Some(Duration::from_secs(5)),
             },
             {
-                let handler = std::sync::Arc::clone(&handler);
+                let handler = Clone::clone(&handler);
                 move |key, event| {
-                    let handler = std::sync::Arc::clone(&handler);
+                    let handler = Clone::clone(&handler);
                     flow::stage_postage_call(&key, &event)
                         .then_some(async move {
                             Shipping::postage(&*handler, &key, &event).await

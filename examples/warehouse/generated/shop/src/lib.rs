@@ -223,13 +223,13 @@ pub fn consumer(handler: impl Shop) -> Consumer {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .handler(topics::OFFERS, routes::OffersRoute(Arc::clone(&handler)))
-        .handler(topics::STOCK, routes::StockRoute(Arc::clone(&handler)))
-        .handler(topics::PLACES, routes::PlacesRoute(Arc::clone(&handler)))
-        .handler(topics::ORDERS, routes::OrdersRoute(Arc::clone(&handler)))
-        .handler(topics::REMINDERS, routes::RemindersRoute(Arc::clone(&handler)))
-        .handler(topics::TAKINGS, routes::TakingsRoute(Arc::clone(&handler)))
-        .handler(topics::RECEIPTS, routes::ReceiptsRoute(Arc::clone(&handler)))
-        .handler(topics::DEMAND, routes::DemandRoute(Arc::clone(&handler)))
-        .handler(topics::RUSHES, routes::RushesRoute(Arc::clone(&handler)))
+        .handler(topics::OFFERS, routes::OffersRoute(Clone::clone(&handler)))
+        .handler(topics::STOCK, routes::StockRoute(Clone::clone(&handler)))
+        .handler(topics::PLACES, routes::PlacesRoute(Clone::clone(&handler)))
+        .handler(topics::ORDERS, routes::OrdersRoute(Clone::clone(&handler)))
+        .handler(topics::REMINDERS, routes::RemindersRoute(Clone::clone(&handler)))
+        .handler(topics::TAKINGS, routes::TakingsRoute(Clone::clone(&handler)))
+        .handler(topics::RECEIPTS, routes::ReceiptsRoute(Clone::clone(&handler)))
+        .handler(topics::DEMAND, routes::DemandRoute(Clone::clone(&handler)))
+        .handler(topics::RUSHES, routes::RushesRoute(Clone::clone(&handler)))
 }
