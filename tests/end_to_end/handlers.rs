@@ -46,7 +46,10 @@ pub(crate) fn exactly_once_concurrent_and_batch_handlers_keep_their_guarantees(_
 
 /// The step numbers in each batch that the service `batches` has received.
 fn copied_batches(folder: &Path) -> Vec<Vec<usize>> {
-    let numbers = |line: &str| line.split_once("together: ")?.1.split(' ').map(|number| number.parse().ok()).collect();
+    let numbers = |line: &str| {
+        let (numbers, _) = line.split_once("together: ")?.1.split_once(" record=")?;
+        numbers.split(' ').map(|number| number.parse().ok()).collect()
+    };
     log(folder, "batches").lines().filter_map(numbers).collect()
 }
 
@@ -61,7 +64,7 @@ struct Step {
 fn steps(folder: &Path) -> Vec<Step> {
     let step = |line: &str| {
         let words: Vec<&str> = line.split_once(" step ")?.1.split_whitespace().collect();
-        let [number, _, key, _, _, attempt, _, others] = words[..] else { return None };
+        let [number, _, key, _, _, attempt, _, others, _record] = words[..] else { return None };
         let (number, attempt, others) = (number.parse().ok()?, attempt.parse().ok()?, others.parse().ok()?);
         Some(Step { number, key: key.to_owned(), attempt, others })
     };

@@ -96,5 +96,5 @@ pub(crate) fn a_new_project_runs_without_java(_: &mut Scenario) {
 /// The orders that `billing` has written an invoice for, in order.
 fn invoices(log: &str) -> Vec<String> {
     let invoices = log.lines().filter(|line| line.contains("invoice to "));
-    invoices.filter_map(|line| line.rsplit(" for ").next()).map(|order| order.trim().to_owned()).collect()
+    invoices.filter_map(|line| line.rsplit(" for ").next()?.split_whitespace().next()).map(str::to_owned).collect()
 }

@@ -93,6 +93,7 @@ pub(super) fn startup_errors_name_their_remedy(subject: Subject) {
     for name in ["profiles-value", "profile-copies-value"] {
         system.registry.send("DELETE", &format!("/subjects/{name}"), None);
     }
+    let subjects = system.registry.get("/subjects");
     system.expect_failure(system.start_producer(&[]), &["topology apply"]);
-    assert_eq!(system.registry.get("/subjects"), json!([]));
+    assert_eq!(system.registry.get("/subjects"), subjects);
 }
