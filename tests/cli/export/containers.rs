@@ -78,9 +78,10 @@ fn the_image_of_each_language_builds_and_consumes() {
         poll::until("the service has handled the record", 60, || {
             if process.log().contains("the-first-order") { Ok(()) } else { Err(process.log()) }
         });
-        // buildah passes this signal on. If it were killed, the service would keep running.
+        // On this signal, buildah kills the service and fails. If it were killed itself, the service would keep running.
         process.signal(Signal::TERM);
-        assert!(process.succeeds(), "{}", process.log());
+        process.succeeds();
+        assert!(process.get("/health", "").is_err(), "the service still runs");
     }
 }
 

@@ -23,6 +23,7 @@ use runtime::{
 };
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tracing::Instrument as _;
+use tracing_subscriber::Layer as _;
 use tracing_subscriber::layer::SubscriberExt as _;
 
 const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
@@ -73,7 +74,8 @@ pub(crate) fn board() -> ExitCode {
 pub(crate) fn application() -> ExitCode {
     let provider = SdkTracerProvider::builder().with_batch_exporter(Exporter).build();
     global::set_tracer_provider(provider.clone());
-    let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("application"));
+    let filter = tracing_subscriber::EnvFilter::new("info,topology_runtime::handler=off");
+    let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("application")).with_filter(filter);
     tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer))
         .expect("no subscriber is installed yet");
     tokio::runtime::Runtime::new()
