@@ -18,7 +18,10 @@ pub(super) fn of(names: &Names<'_>, service: &Service, library: &Ident) -> Token
         ServiceKind::Consumer(node) => consumer(names, service, node, library),
         ServiceKind::Processor(node) => processor(service, node, library),
     };
-    let imports = ["Context", "HandlerError", "Message", "events"].into_iter().filter(|name| mentions(&items, name));
+    // In the example of another service, these would be the names of event types.
+    let of_handlers =
+        matches!(service.kind, ServiceKind::Consumer(_)).then_some(["Context", "HandlerError", "Message"]);
+    let imports = of_handlers.into_iter().flatten().chain(["events"]).filter(|name| mentions(&items, name));
     let imports = imports.map(super::names::ident);
     quote! {
         use #library::{#(#imports,)* embed::Config};
