@@ -106,7 +106,7 @@ impl Paused {
 }
 
 impl SavepointNotice {
-    /// The text for the processor with this name and group id.
+    /// The message for the processor with this name and group id.
     pub fn text(self, name: &str, group: &str) -> String {
         match self {
             Self::Waiting => format!("waiting, because {}", SavepointError::Taken),
