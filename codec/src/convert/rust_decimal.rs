@@ -1,7 +1,13 @@
 //! Conversions to and from `rust_decimal::Decimal`, which has 96 bits and a scale of at most 28.
 
 use super::OutOfRangeError;
-use crate::Decimal;
+use crate::{AnyDecimal, Decimal};
+
+impl From<rust_decimal::Decimal> for AnyDecimal {
+    fn from(decimal: rust_decimal::Decimal) -> Self {
+        Self::new(decimal.mantissa(), decimal.scale())
+    }
+}
 
 impl<const SCALE: u32> TryFrom<Decimal<SCALE>> for rust_decimal::Decimal {
     type Error = OutOfRangeError;

@@ -9,6 +9,9 @@ use crate::{Cursor, Decode, DecodeError, Encode, encode};
 ///
 /// The unscaled value has 128 bits. Avro can encode larger values, which fail to decode. The precision (the total
 /// number of digits) is not checked; the writer must respect it.
+///
+/// Arithmetic is exact, and panics on overflow. To compare it with an integer, or to compare, add or subtract decimals
+/// of two scales, convert the left one to an [`AnyDecimal`](super::AnyDecimal).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Decimal<const SCALE: u32>(i128);
 
@@ -121,12 +124,16 @@ impl<const SCALE: u32> Decode for Decimal<SCALE> {
 
 impl<const SCALE: u32> fmt::Display for Decimal<SCALE> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scale = SCALE as usize;
-        let digits = format!("{:0width$}", self.0.unsigned_abs(), width = scale + 1);
-        let (whole, fraction) = digits.split_at(digits.len() - scale);
-        let point = if scale == 0 { "" } else { "." };
-        f.pad_integral(self.0 >= 0, "", &format!("{whole}{point}{fraction}"))
+        write(self.0, SCALE, f)
     }
+}
+
+pub(super) fn write(unscaled: i128, scale: u32, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    let scale = scale as usize;
+    let digits = format!("{:0width$}", unscaled.unsigned_abs(), width = scale + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - scale);
+    let point = if scale == 0 { "" } else { "." };
+    f.pad_integral(unscaled >= 0, "", &format!("{whole}{point}{fraction}"))
 }
 
 impl<const SCALE: u32> FromStr for Decimal<SCALE> {
