@@ -80,6 +80,8 @@ pub use engine::policy::{self, Assignor, OnError, Start, Then};
 pub use futures_core::Stream;
 pub use processor::Processor;
 pub use record::error::{self, HandlerError, SendError};
+#[doc(hidden)]
+pub use record::expression;
 pub use record::message::{self, Headers, Message};
 pub use record::nullable;
 pub use record::secret::Secret;

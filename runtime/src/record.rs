@@ -4,9 +4,11 @@
 //! * [`headers`]: the names of the headers that the runtime reads and writes. [`partial_aggregate`]: the mark of a pre-aggregated value.
 //! * [`time`]: event time and the wall clock.
 //! * [`error`]: the errors of handlers and producers.
+//! * [`expression`]: `?` and conversions in manifest expressions.
 //! * [`nullable`]: values of manifest expressions that may be null. [`secret`]: strings that are never printed.
 
 pub mod error;
+pub mod expression;
 pub(crate) mod headers;
 pub mod message;
 pub mod nullable;

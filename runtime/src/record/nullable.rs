@@ -41,12 +41,28 @@ impl<T> Nullable<T> {
         matches!(self, Self::Required(_))
     }
 
+    /// Converts the value, unless it is null.
+    #[inline]
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Nullable<U> {
+        match self {
+            Self::Required(value) => Nullable::Required(convert(value)),
+            Self::Optional(value) => Nullable::Optional(value.map(convert)),
+        }
+    }
+
     /// Calls a function with the value, unless it is null.
     #[inline]
     pub fn unless_null(self, call: impl FnOnce(T)) {
         if let Some(value) = self.into_option() {
             call(value);
         }
+    }
+}
+
+impl<T> super::expression::Exit<Nullable<T>> for super::expression::Null {
+    #[inline]
+    fn exit(self) -> Nullable<T> {
+        Nullable::Optional(None)
     }
 }
 

@@ -6,6 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::task::Poll;
 
+use crate::record::expression::{self, ExpressionError};
+
 /// Runs `future`; a panic in it becomes the error.
 ///
 /// The future is not polled again after a panic, so its inconsistent state is only dropped.
@@ -20,10 +22,14 @@ pub(crate) async fn caught<T>(future: impl Future<Output = T>) -> Result<T, Stri
 }
 
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
+    let place = expression::take_failed().map(|title| format!(", in {title}")).unwrap_or_default();
+    if let Some(ExpressionError(error)) = payload.downcast_ref() {
+        return format!("{error}{place}");
+    }
     let text = payload
         .downcast_ref::<&str>()
         .copied()
         .or_else(|| payload.downcast_ref::<String>().map(String::as_str))
         .unwrap_or("no message");
-    format!("panicked: {text}")
+    format!("panicked: {text}{place}")
 }
