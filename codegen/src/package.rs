@@ -23,15 +23,22 @@ pub(crate) struct Dependency {
     /// The keys that say where the package comes from, in file order.
     pub(crate) origin: Vec<(&'static str, String)>,
     pub(crate) features: Vec<&'static str>,
+    /// The declaration with its own features, if the manifest has one.
+    pub(crate) declared: Option<CrateDependency>,
 }
 
 impl Dependency {
     pub(crate) fn path(name: impl Into<String>, path: impl Into<String>) -> Self {
-        Self { name: name.into(), origin: vec![("path", path.into())], features: Vec::new() }
+        Self { name: name.into(), origin: vec![("path", path.into())], features: Vec::new(), declared: None }
     }
 
     pub(crate) fn version(name: &str, version: &str, features: &[&'static str]) -> Self {
-        Self { name: name.to_owned(), origin: vec![("version", version.to_owned())], features: features.to_vec() }
+        Self {
+            name: name.to_owned(),
+            origin: vec![("version", version.to_owned())],
+            features: features.to_vec(),
+            declared: None,
+        }
     }
 
     /// The events crate, for a service's library. The version is exact, because a flow names every field of a record.
@@ -44,14 +51,14 @@ impl Dependency {
             .with("registry", registry(topology))
     }
 
-    /// A crate of `package.rust.dependencies`, for a crate in `generated/`.
+    /// A crate that the manifest declares, for a crate in `generated/`.
     pub(crate) fn declared(declared: &CrateDependency) -> Self {
-        let path =
-            declared.path.as_ref().map(|it| if it.starts_with('/') { it.clone() } else { format!("../../{it}") });
-        Self { name: declared.name.clone(), origin: Vec::new(), features: Vec::new() }
-            .with("path", path.as_deref())
-            .with("version", declared.version.as_deref())
-            .with("registry", declared.registry.as_deref())
+        let origin = declared.origin.iter().map(|(key, value)| match *key {
+            "path" if !value.starts_with('/') => (*key, format!("../../{value}")),
+            _ => (*key, value.clone()),
+        });
+        let (name, origin) = (declared.name.clone(), origin.collect());
+        Self { name, origin, features: Vec::new(), declared: Some(declared.clone()) }
     }
 
     /// The crate `topology-{folder}`, for a crate in `generated/`.
@@ -65,6 +72,7 @@ impl Dependency {
                 name,
                 origin: vec![("git", git.url.clone()), ("rev", git.rev.clone())],
                 features: Vec::new(),
+                declared: None,
             };
         }
         let requirement = format!(">={}", source.version.as_deref().unwrap_or(env!("CARGO_PKG_VERSION")));
@@ -77,12 +85,17 @@ impl Dependency {
     }
 
     fn value(&self) -> Value {
-        if let ([("version", version)], []) = (self.origin.as_slice(), self.features.as_slice()) {
-            return version.as_str().into();
-        }
         let mut table: InlineTable = self.origin.iter().map(|(key, value)| (*key, value.as_str())).collect();
-        if !self.features.is_empty() {
-            table.insert("features", self.features.iter().copied().collect::<Array>().into());
+        if self.declared.as_ref().is_some_and(|declared| !declared.has_default_features) {
+            table.insert("default-features", false.into());
+        }
+        let declared = self.declared.iter().flat_map(|declared| &declared.features).map(String::as_str);
+        let features: Array = self.features.iter().copied().chain(declared).collect();
+        if !features.is_empty() {
+            table.insert("features", features.into());
+        }
+        if let (1, Some(version)) = (table.len(), table.get("version")) {
+            return version.clone();
         }
         table.into()
     }

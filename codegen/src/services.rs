@@ -48,6 +48,7 @@ use topology::internal::ir::{
     Cluster, Compression, Environment, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage,
     StoredRows, Topology,
 };
+use topology::internal::typing::Types;
 use topology::name::TopicName;
 
 use crate::file::File;
@@ -64,25 +65,32 @@ const FEATURES: [(&str, &str); 3] = [
     ("zstd", "topology-runtime/zstd"),
 ];
 
+/// The crates with whose types the logical types convert, behind the events crate's feature of the same name.
+const CONVERSIONS: [&str; 3] = ["chrono", "rust_decimal", "uuid"];
+
 /// A module of a service: its path in the crate, and its content.
 type Module = (&'static str, syn::File);
 
 /// The files of every service, under `generated/`.
 pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
-    let crates = library_crates(topology);
-    topology.rust_libraries().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
+    let (crates, types) = (library_crates(topology), Types::of(topology, &names.types));
+    let libraries = topology.rust_libraries().zip(&crates);
+    libraries.flat_map(|(service, crates)| library((&names, &types), service, crates)).collect()
 }
 
-fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<File> {
+fn library((names, types): (&Names<'_>, &Types<'_>), service: &Service, crates: &ServiceCrates) -> Vec<File> {
     let example = example::of(names, service, &ident(&rust_name(&crates.library)));
     let mut modules = match &service.kind {
         ServiceKind::Producer(producer) => producer::modules(names, service, producer, &example),
-        ServiceKind::Processor(processor) => processor::modules(names, service, processor, &example),
+        ServiceKind::Processor(processor) => processor::modules((names, types), service, processor, &example),
         ServiceKind::Consumer(consumer) => consumer::modules(names, service, consumer, &example),
     };
-    let mut dependencies = vec![Dependency::events(names.topology), runtime(names, service)];
+    let declared = service.processor().map_or(&[][..], |processor| processor.dependencies.crates());
+    let features = CONVERSIONS.into_iter().filter(|name| declared.iter().any(|it| it.package() == *name)).collect();
+    let mut dependencies = vec![Dependency { features, ..Dependency::events(names.topology) }, runtime(names, service)];
     dependencies.extend(logs(service, &modules).then(|| Dependency::version("tracing", "0.1", &[])));
+    dependencies.extend(declared.iter().map(Dependency::declared));
     modules.push(("src/topics.rs", topics::module(names, service)));
     let folder = &crates.library_folder;
     let sources = modules.into_iter().map(|(path, file)| {

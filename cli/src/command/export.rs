@@ -185,7 +185,8 @@ fn console_dockerfile(
     image: Option<&ImagePattern>,
 ) -> Result<(File, dockerfile::BuildContext), Failure> {
     let sources = project.sources.iter().map(|(_, source)| source.path());
-    let sources: Vec<&str> = sources.filter(|path| *path != topology::internal::ir::DOUBLE_SCHEMA_PATH).collect();
+    let is_built_in = |path: &str| topology.schemas.iter().any(|it| it.is_built_in() && it.file.value == path);
+    let sources: Vec<&str> = sources.filter(|path| !is_built_in(path)).collect();
     if let Some(path) = sources.iter().find(|path| Path::new(path).is_absolute()) {
         return Err(Failure::findings(format!(
             "the console's image cannot include `{path}`, because the path is absolute"

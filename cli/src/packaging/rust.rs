@@ -29,7 +29,7 @@ struct Crate<'a> {
 
 pub(super) fn bundle(topology: &Topology, generated: &[File], output: &OutputDirectory) -> Result<Bundle, Failure> {
     let (registry, runtime_registry) = registries(topology)?;
-    if let Some(local) = topology.rust_dependencies().iter().find(|dependency| dependency.version.is_none()) {
+    if let Some(local) = topology.rust_dependencies().iter().find(|dependency| dependency.get("version").is_none()) {
         let failure =
             Failure::findings(format!("the crates cannot be published, because `{}` has only a path", local.name));
         return Err(

@@ -36,11 +36,10 @@ pub(super) fn bundle(topology: &Topology, output: &OutputDirectory) -> Result<Bu
 /// Protobuf and JSON Schema files keep their paths, because their imports are paths. Most Avro tools read neither IDL nor
 /// the types of other files, so each Avro schema is one file with all its types.
 fn schema_files(topology: &Topology) -> FileTree {
-    let copies = topology.files.values().filter(|file| file.format != Format::Avro);
+    let copies = topology.files.values().filter(|file| file.format != Format::Avro && !file.path.starts_with('/'));
     let mut files: FileTree = copies.map(|file| (file.path.clone(), file.text.as_bytes().to_vec())).collect();
     for (id, schema) in topology.schemas() {
-        let is_double = |topic: &Topic| topic.has_double_values && topic.value.value == Payload::Schema(id);
-        if let Some(root) = schema.avro_root().filter(|_| !topology.topics.iter().any(is_double)) {
+        if let Some(root) = schema.avro_root().filter(|_| !schema.is_built_in()) {
             files.insert(
                 path(topology, id),
                 topology.avro.self_contained(&schema::avro::Type::Named(root)).into_bytes(),

@@ -49,6 +49,12 @@ pub(super) fn help(
     let code = message.code.as_ref().map_or("", |code| code.code.as_str());
     let own = match code {
         "E0425" => unknown_name(names, function, primary),
+        "E0432" | "E0433" if message.text.contains("unlinked crate") => {
+            Some("to use a crate, declare it under `dependencies` of the processor".to_owned())
+        }
+        "E0308" if primary_label(message).contains("expected `Decimal<") => Some(
+            "to combine a decimal with another type, convert the left operand with `AnyDecimal::from(...)`".to_owned(),
+        ),
         "E0599" => unknown_symbol(names, function, primary, message),
         "E0277" => not_a_string(function, &PathStripper::new(names).strip(&message.text)),
         _ => None,
@@ -59,6 +65,10 @@ pub(super) fn help(
         let helps: Vec<String> = helps.filter_map(|help| rustc_help(&stripper, function, help)).collect();
         (!helps.is_empty()).then(|| helps.join("\n"))
     })
+}
+
+fn primary_label(message: &Message) -> &str {
+    message.spans.iter().find(|span| span.is_primary).and_then(|span| span.label.as_deref()).unwrap_or_default()
 }
 
 /// Suggestions for an unknown name. rustc does not know the fields that the expression does not use.
@@ -100,8 +110,15 @@ fn did_you_mean(unknown: &str, known: &[&str]) -> Option<String> {
 
 /// One help of rustc, with its suggestion applied to the expression.
 fn rustc_help(stripper: &PathStripper, function: &Function<'_>, help: &Message) -> Option<String> {
-    // This help lists types that are unrelated to the expression.
-    if help.text.starts_with("the following other types implement") {
+    // These list types that are unrelated to the expression, or name the traits of generated code.
+    let is_internal = ["IntoField", "Exit<", "`Attempt`"].iter().any(|name| help.text.contains(name));
+    // With this advice, a comparison would order nulls.
+    let admits_nulls = help.text.starts_with("try wrapping the expression in `Some`")
+        && ["<", ">"].iter().any(|sign| function.site.expression.text.contains(sign));
+    if admits_nulls {
+        return Some("say what a null means, as in `age.is_some_and(|age| age < 18)`".to_owned());
+    }
+    if is_internal || help.text.starts_with("the following other types implement") {
         return None;
     }
     let replacements = help.replacements();

@@ -186,6 +186,19 @@ impl<'a> AggregateResult<'a> {
         }
     }
 
+    /// The type to which its argument converts; `None` if it takes any, or if that type is a whole record.
+    pub(crate) fn value_type(&self) -> Option<RustType> {
+        let own = match self.target {
+            Target::Whole(Payload::Long) => &RustType::I64,
+            _ => not_null(self.rust_type.as_ref()?),
+        };
+        match self.outcome.typed_as()? {
+            Function::Count | Function::CountDistinct | Function::Average => None,
+            Function::Collect => item(own).cloned(),
+            _ => Some(own.clone()),
+        }
+    }
+
     /// The name of its accumulator field.
     pub(crate) fn name(&self) -> Ident {
         match &self.target {

@@ -5,16 +5,21 @@
 //! the fields that its expression uses and ends with the expression's unchanged tokens, which lets
 //! [`locate`](crate::internal::locate) map compiler errors back to the manifest.
 //!
-//! The module `site` lists the expressions with their parameters and return types.
+//! * `site`: the expressions with their parameters and return types.
+//! * `operators`: `?`, and operators between decimals of different types.
+//! * `conversion`: the conversion of a result to its field.
 
+mod conversion;
+mod operators;
 mod site;
 
 use proc_macro2::TokenStream;
-use quote::quote;
+use quote::{ToTokens as _, quote};
 use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Lifetime, Stmt, TypeReference, parse_quote};
 use topology::expression::{Expression, Used};
 use topology::internal::ir::{Payload, Processor, Service, Setting, Topology};
+use topology::internal::typing::{ProcessorScope, Typed, Types};
 
 use super::fields::{Bound, Field};
 use super::flow::mentions;
@@ -33,7 +38,7 @@ const HEADER: &str = "header";
 
 /// Generates `expressions.rs`; `None` for a flow without expressions.
 pub(crate) fn module(
-    names: &Names<'_>,
+    (names, types): (&Names<'_>, &Types<'_>),
     service: &Service,
     processor: &Processor,
     stages: &StageNames,
@@ -58,7 +63,15 @@ pub(crate) fn module(
         ));
     }
     let hidden = hidden(processor, &sites);
-    file.items.extend(sites.iter().map(|site| syn::Item::Fn(function(names, service, (site, processor), &hidden))));
+    let scope = ProcessorScope::new(types, service, processor);
+    let functions = sites.iter().map(|site| function((names, &scope), service, (site, processor), &hidden));
+    let functions: Vec<ItemFn> = functions.collect();
+    if functions.iter().any(|function| mentions(&function.block.to_token_stream(), "into_field")) {
+        file.items.push(parse_quote!(
+            use ::topology_runtime::expression::{Convert as _, IntoSome as _};
+        ));
+    }
+    file.items.extend(functions.into_iter().map(syn::Item::Fn));
     Some(file)
 }
 
@@ -69,15 +82,25 @@ fn hidden<'p>(processor: &'p Processor, sites: &[Site<'_>]) -> Vec<&'p str> {
 }
 
 fn function(
-    names: &Names<'_>,
+    (names, scope): (&Names<'_>, &ProcessorScope<'_>),
     service: &Service,
     (site, processor): (&Site<'_>, &Processor),
     hidden: &[&str],
 ) -> ItemFn {
     let name = &site.function;
-    let expression = with_qualified_calls(names, site, processor);
+    let mut expression = parsed(site.expression);
+    let (typed, is_path) = (Typed::new(&expression, &site.scope(scope)), syntax::is_path(&expression));
+    let decimal_imports = operators::decimal_imports(names, processor, &expression);
+    let has_attempts = operators::rewrite(&mut expression, &typed, &site.kind);
+    let expression = with_qualified_calls(names, site, processor, expression);
     let used = Used::of(&expression);
-    let returns = return_type(names, &site.kind).map(|return_type| quote!(-> #return_type));
+    let returns = match site.kind {
+        ReturnKind::Process { .. } if has_attempts => {
+            Some(quote!(::core::result::Result<(), ::topology_runtime::HandlerError>))
+        }
+        _ => return_type(names, &site.kind),
+    };
+    let returns = returns.map(|return_type| quote!(-> #return_type));
     let lifetime = returns.as_ref().and_then(|returns| shared_lifetime(names, site, &used, returns));
     let passed = |payload| passed(names, payload, lifetime.as_ref());
     let (key, event, generics) = (passed(site.key), passed(site.event), lifetime.as_ref().map(|name| quote!(<#name>)));
@@ -119,29 +142,42 @@ fn function(
         quote!(let settings = crate::#name::current();)
     });
     let bindings = bindings(site.in_scope(names), &used);
+    let unwrapped = conversion::unwrapped_variables(names, site, &used);
+    let evaluating = (!is_path && !matches!(expression, Expr::Lit(_))).then(|| {
+        let title = &site.title;
+        quote!(let _evaluating = ::topology_runtime::expression::Evaluating(#title);)
+    });
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
         pub(crate) fn #name #generics(key: #key, #value_parameter #context #other #before #process) #returns {
             #(use crate::functions::#imports;)*
             #header
             #not_null
+            #decimal_imports
+            #evaluating
             #settings
             #bindings
+            #unwrapped
         }
     };
     // The expression is added as a syntax tree: as tokens, `match a { .. } == b` would parse differently at the end of
     // a block.
     function.block.stmts.push(match site.kind {
         ReturnKind::Effect => parse_quote!(let _ = #expression;),
-        _ if is_nullable => Stmt::Expr(syntax::nullable(&owned(names, site, expression)), None),
-        _ => Stmt::Expr(wrapped(names, site, owned(names, site, expression)), None),
+        ReturnKind::Process { .. } if has_attempts => {
+            Stmt::Expr(parse_quote!(::topology_runtime::stream::Ending::result(#expression)), None)
+        }
+        _ => {
+            let value = owned(names, site, expression);
+            let value = if is_nullable { syntax::nullable(&value) } else { wrapped(names, site, value) };
+            Stmt::Expr(conversion::converted(names, site, (&typed, is_path), value), None)
+        }
     });
     function
 }
 
 /// Qualifies each call of a function that a variable shadows: in `total(total)`, only the argument is the field.
-fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> Expr {
-    let expression = parsed(site.expression);
+fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processor, expression: Expr) -> Expr {
     let used = Used::of(&expression);
     let own = processor.functions.iter().flat_map(|functions| &functions.names);
     let functions =
@@ -170,7 +206,7 @@ pub(super) fn uses_header(names: &Names<'_>, site: &Site<'_>, processor: &Proces
 pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
     match function.block.stmts.last()? {
         // An assignment is written with a semicolon.
-        Stmt::Expr(body, _) => Some(syntax::without_nullable(body)),
+        Stmt::Expr(body, _) => Some(syntax::without_wrappers(body)),
         Stmt::Local(effect) => effect.init.as_ref().map(|init| &*init.expr),
         _ => None,
     }
@@ -299,6 +335,7 @@ fn copy(names: &Names<'_>, site: &Site<'_>, name: &str) -> Option<TokenStream> {
         _ => return None,
     };
     match (payload, is_optional) {
+        _ if conversion::unwrapped(names, payload) == Some(Bound::Copy) => None,
         (Payload::Int | Payload::Long, _) | (Payload::String, false) => None,
         (Payload::Bytes, false) => site.field().map(|_| quote!(to_vec())),
         (Payload::String | Payload::Bytes, true) => Some(quote!(map(::std::borrow::ToOwned::to_owned))),

@@ -5,7 +5,7 @@ use quote::quote;
 use schema::avro::NamedKind;
 use topology::internal::ir::{Payload, SchemaId, SchemaKind};
 use topology::internal::rust::json::Shape;
-use topology::internal::rust::{RustField, RustType};
+use topology::internal::rust::{RustField, RustType, record};
 
 use super::names::{Names, ident};
 use crate::internal::events::json::ObjectMember;
@@ -19,6 +19,8 @@ pub(crate) struct Field {
     /// How it is bound in an expression.
     pub(crate) bound: Bound,
     pub(crate) rust_type: TokenStream,
+    /// The same type, if Avro has an equivalent. For other formats, only [`target`] looks it up.
+    pub(crate) value_type: Option<RustType>,
     /// The return type of an expression that computes it.
     pub(crate) return_type: TokenStream,
     /// Whether that value is converted with `into`.
@@ -49,7 +51,11 @@ pub(crate) fn in_scope(names: &Names<'_>, payload: Payload) -> Vec<Field> {
 
 /// The field of a record that has this name in the schema.
 pub(crate) fn target(names: &Names<'_>, record: SchemaId, name: &str) -> Option<Field> {
-    all(names, record).into_iter().find(|field| field.name == name)
+    let mut field = all(names, record).into_iter().find(|field| field.name == name)?;
+    if field.value_type.is_none() {
+        field.value_type = record::aggregated_type(&names.topology[record], &names.topology.avro, name);
+    }
+    Some(field)
 }
 
 /// Every field of a record, including both a `oneof` and its members.
@@ -73,6 +79,7 @@ impl Field {
             bound,
             return_type: rust_type.clone(),
             rust_type,
+            value_type: None,
             is_converted: false,
             variant: None,
             is_deprecated: false,
@@ -106,7 +113,7 @@ fn of_avro(names: &Names<'_>, name: &str, field: &RustField) -> Field {
         rust_type if names.types.is_copy(rust_type) => Bound::Copy,
         _ => Bound::Reference,
     };
-    let base = Field::new(name, &field.ident, bound, rust_type);
+    let base = Field { value_type: Some(field.rust_type.clone()), ..Field::new(name, &field.ident, bound, rust_type) };
     // The function returns any `Into<String>`, so that `&str` fields need no `.to_owned()`.
     if bound == Bound::Text { base.converted(quote!(impl Into<String>)) } else { base }
 }

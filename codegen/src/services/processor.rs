@@ -8,13 +8,14 @@ use schema::internal::CollectMap as _;
 use syn::parse_quote;
 use topology::internal::compatibility::{TableLookup, table_lookups};
 use topology::internal::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
+use topology::internal::typing::Types;
 
 use super::flow::Flow;
 use super::names::{Names, StageNames, ident};
 use super::{Module, decider, expressions, flow, preamble, settings};
 
 pub(super) fn modules(
-    names: &Names<'_>,
+    (names, types): (&Names<'_>, &Types<'_>),
     service: &Service,
     processor: &Processor,
     example: &TokenStream,
@@ -23,8 +24,8 @@ pub(super) fn modules(
     let flow = Flow::new(names, service, processor, &stages);
     // No expression uses a key that may be null.
     let seen_by_expressions = processor.without_keys(&flow.optional_keys);
-    let expressions =
-        expressions::module(names, service, &seen_by_expressions, &stages).map(|file| (expressions::PATH, file));
+    let expressions = expressions::module((names, types), service, &seen_by_expressions, &stages)
+        .map(|file| (expressions::PATH, file));
     let state = flow::state::module(&flow, service).map(|file| ("src/state.rs", file));
     let aggregate = decider::module(names, service).map(|file| (decider::PATH, file));
     let others: Vec<Module> = expressions.into_iter().chain(state).chain(aggregate).collect();

@@ -23,6 +23,11 @@ pub(super) fn is_field_path(expression: &Expr) -> bool {
     matches!(field.member, Member::Named(_)) && (bare_name(&field.base).is_some() || is_field_path(&field.base))
 }
 
+/// Whether an expression is a variable or one of its fields.
+pub(super) fn is_path(expression: &Expr) -> bool {
+    bare_name(expression).is_some() || is_field_path(expression)
+}
+
 /// Whether the compiler may need the expected type to find the type of an expression.
 pub(super) fn is_inferred(expression: &Expr) -> bool {
     ends_in_call(expression, &INFERRED)
@@ -52,15 +57,16 @@ pub(super) fn nullable(expression: &Expr) -> Expr {
     parse_quote!(::topology_runtime::nullable::Evaluated(#value).nullable())
 }
 
-/// The inverse of [`nullable`]. Any other expression is returned unchanged.
-pub(super) fn without_nullable(expression: &Expr) -> &Expr {
-    match expression {
-        Expr::MethodCall(call) if call.method == "nullable" => match &*call.receiver {
-            Expr::Call(evaluated) => evaluated.args.first().unwrap_or(expression),
-            _ => expression,
-        },
-        _ => expression,
+/// The expression of the manifest inside the calls of the runtime that generated code has put around it.
+pub(super) fn without_wrappers(expression: &Expr) -> &Expr {
+    let mut receiver = expression;
+    while let Expr::MethodCall(call) = receiver {
+        receiver = &call.receiver;
     }
+    let Expr::Call(call) = receiver else { return expression };
+    let is_wrapper = matches!(&*call.func, Expr::Path(function) if function.path.leading_colon.is_some()
+        && function.path.segments.iter().any(|it| ["expression", "nullable", "Ending"].iter().any(|name| it.ident == name)));
+    call.args.last().filter(|_| is_wrapper).map_or(expression, without_wrappers)
 }
 
 /// Qualifies each call of the function `name` with `module`; `None` if the expression has no such call.

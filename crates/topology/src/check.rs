@@ -47,6 +47,7 @@ pub fn check_without_levels(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnos
     findings = allowance::remove_allowed(topology, findings, was_checked);
     quiet::remove(topology, &loaded.sources, &mut findings);
     topology.damage.blame_untyped_tables(&mut findings);
+    topology.damage.blame_expressions(&mut findings);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);
     }

@@ -4,6 +4,7 @@
 //! generated crate, and [`Expression::locate`] maps compiler errors back to the manifest.
 
 mod depth;
+mod items;
 pub(crate) mod paths;
 mod used;
 mod variable;
@@ -12,6 +13,7 @@ use std::ops::Range;
 
 use crate::source::Location;
 use crate::verbatim::Verbatim;
+pub(crate) use items::{parse_items, words};
 pub use used::Used;
 pub(crate) use variable::state_variable;
 

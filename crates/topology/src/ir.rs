@@ -100,6 +100,7 @@ pub use contract::{
     Side, Subject, SubjectNameStrategy,
 };
 pub(crate) use damage::Damage;
+pub use damage::SchemaDraft;
 pub use environment::{
     Cluster, Coordination, EmbeddedCluster, Environment, EnvironmentSetting, ExternalCluster, KafkaCluster, Registry,
     Sasl, Security, SecurityProtocol,
@@ -124,8 +125,8 @@ pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub(crate) use lints::{Lint, LintLevel, Lints};
 pub use namespace::Namespace;
 pub use package::{
-    ApplicationTypes, CrateDependency, GitRevision, JavaDependency, JavaPackage, Package, PythonPackage,
-    RuntimeDependency, RustPackage,
+    ApplicationTypes, CrateDependencies, CrateDependency, GitRevision, JavaDependency, JavaPackage, Package,
+    PythonPackage, RuntimeDependency, RustPackage,
 };
 pub(crate) use pinned::pinned_files;
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
@@ -162,7 +163,7 @@ pub use wire::{Assignor, Compression, InheritedHeaders, Partitioner};
 pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 
 /// The path of the built-in schema `double`, which is not a file of the project.
-pub const DOUBLE_SCHEMA_PATH: &str = "/double.avsc";
+pub(crate) const DOUBLE_SCHEMA_PATH: &str = "/double.avsc";
 
 /// A whole event-driven system.
 #[derive(Clone, Debug)]

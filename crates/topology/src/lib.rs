@@ -25,6 +25,7 @@
 //!    * [`expression`]: a Rust expression written in the manifest.
 //!    * [`ir`]: the resolved topology, which every higher layer reads.
 //!    * [`rust`]: the Rust names and types of schemas in generated code.
+//!    * `typing`: the types of expressions.
 //! 4. **Resolution**
 //!    * [`grammar`]: the keys of the manifest, with their types and descriptions.
 //!    * `resolve`: resolves the syntax tree to a topology, and reports errors.
@@ -108,6 +109,7 @@ mod upgrade;
 pub mod internal {
     pub mod ir;
     pub mod rust;
+    pub mod typing;
     pub mod access;
     pub mod graph;
     pub mod compatibility;

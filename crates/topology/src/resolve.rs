@@ -16,6 +16,8 @@
 //! * [`versioned_defaults`]: the defaults of generated services and of schemas.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
+//! * [`outputs`]: the stages without `into`; [`inference`]: their types, for which the manifest is resolved twice.
+//! * [`dependency`]: the crates that processors and packages depend on.
 //! * [`tables`]: the topics and schemas that the tables of a source imply.
 //! * [`implementation`]: services without a stub; [`overrides`]: values that differ by environment.
 //! * [`hosting`]: services that run in the process of another.
@@ -39,6 +41,7 @@ mod allowance;
 mod lints;
 mod environment;
 mod tables;
+mod outputs;
 mod contract;
 mod topic;
 mod setting;
@@ -46,7 +49,9 @@ mod versioned_defaults;
 mod workload;
 mod kubernetes;
 mod service;
+mod dependency;
 mod flow;
+mod inference;
 mod connector;
 mod implementation;
 mod language;
@@ -80,6 +85,7 @@ pub(crate) use version::too_new;
 use connector::Connectors;
 use fields::Fields;
 use include::Included;
+use outputs::Outputs;
 use presence::Environments;
 use schema::internal::CollectMap as _;
 use section::Roots;
@@ -101,13 +107,22 @@ pub(crate) fn resolve(
     project: &mut Project<'_>,
     findings: &mut Findings,
 ) -> Option<Topology> {
-    let mut topology = resolve_with((tree, included), None, project, findings)?;
+    let (mut outputs, start) = (Outputs::default(), (project.sources.clone(), findings.clone()));
+    let mut topology = resolve_with((tree, included), (&outputs, None), project, findings)?;
+    if outputs.has_placeholders() {
+        let plan = inference::plan(&topology, &outputs);
+        (*project.sources, *findings) = start;
+        plan.findings.iter().for_each(|finding| findings.push(finding.clone()));
+        outputs = Outputs::planned(plan);
+        topology = resolve_with((tree, included), (&outputs, None), project, findings)?;
+    }
     if !topology.damage.omitted_topics.is_empty() {
         // Resolve again with `bytes` for the broken types, to fill `with_untyped_topics`. The sources and findings of
         // this second pass are discarded.
         let mut sources = project.sources.clone();
         let mut copy = Project { sources: &mut sources, files: project.files, rules: project.rules };
-        let untyped = resolve_with((tree, included), Some(Payload::Bytes), &mut copy, &mut findings.clone());
+        let untyped =
+            resolve_with((tree, included), (&outputs, Some(Payload::Bytes)), &mut copy, &mut findings.clone());
         topology.with_untyped_topics = untyped.map(Arc::new);
     }
     Some(topology)
@@ -117,7 +132,7 @@ pub(crate) fn resolve(
 /// topic with such a type is omitted.
 fn resolve_with(
     (tree, included): (&Tree<'_>, &[Included<'_>]),
-    fallback: Option<Payload>,
+    (outputs, fallback): (&Outputs, Option<Payload>),
     project: &mut Project<'_>,
     findings: &mut Findings,
 ) -> Option<Topology> {
@@ -139,7 +154,7 @@ fn resolve_with(
     let connectors = roots.section("connectors", "connector", findings);
     let tables = tables::resolve(&connectors, project.sources, findings);
     let (schemas, section) = (roots.section("schemas", "schema", findings), roots.section("topics", "topic", findings));
-    let mut contracts = contract::resolve((&schemas, &section), &tables, project, findings);
+    let mut contracts = contract::resolve((&schemas, &section), (&tables, outputs), project, findings);
     let mut choices = Vec::new();
     let topic::Topics { list: topics, settings, declared, only_in } =
         topic::resolve((&section, &tables), (&defaults, fallback), &contracts, &mut choices, findings);
@@ -153,6 +168,7 @@ fn resolve_with(
         topics: &topics,
         declared: &declared,
         choices: &choices,
+        outputs,
     };
     let services = Services::resolve(&roots, &scope, project, findings);
     let connectors =
@@ -221,7 +237,7 @@ fn resolve_with(
         with_untyped_topics: None,
         name_lock: Arc::default(),
     };
-    Some(finish(topology, (tree, included, &roots), project.sources, findings))
+    Some(finish(topology, (tree, included, &roots), (project.sources, outputs), findings))
 }
 
 /// As [`Topology::schemas_of`], before the topology exists.
@@ -241,7 +257,7 @@ fn schemas_of(payloads: impl Iterator<Item = Payload>, choices: &[Choice]) -> BT
 fn finish(
     mut topology: Topology,
     (tree, included, roots): (&Tree<'_>, &[Included<'_>], &Roots<'_>),
-    sources: &Sources,
+    (sources, outputs): (&Sources, &Outputs),
     findings: &mut Findings,
 ) -> Topology {
     topology.configure_connectors();
@@ -250,6 +266,9 @@ fn finish(
     internal::explain_references(&topology, findings);
     let mut damage = damage::assess((tree, included), &topology, sources, findings);
     damage.untyped_flows = tables::report_untyped(roots, &topology, findings);
+    if let Some(plan) = &outputs.plan {
+        (damage.untyped_stages, damage.drafts) = (plan.untyped.clone(), plan.drafts.clone());
+    }
     Topology { damage: Arc::new(damage), ..topology }
 }
 

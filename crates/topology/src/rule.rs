@@ -69,3 +69,6 @@ pub(crate) fn can_be_allowed(code: &str, severity: Severity) -> bool {
     let is_harmless = || [PRIMITIVE_CHANGED, STATE_CHANGED, FEWER_PARTITIONS, BREAKING_CHANGE].contains(&code);
     code != POLICY_VIOLATION && (severity != Severity::Error || is_harmless())
 }
+
+/// The code of a stage whose output type cannot be inferred.
+pub(crate) const UNINFERRED: &str = "flow::cannot-infer";

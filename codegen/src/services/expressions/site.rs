@@ -6,6 +6,8 @@ use topology::expression::Expression;
 use topology::internal::ir::{
     Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, Stage,
 };
+use topology::internal::rust::RustType;
+use topology::internal::typing::{ProcessorScope, Scope};
 
 use super::parsed;
 use crate::internal::services::aggregate::{AggregateResult, Target};
@@ -31,6 +33,8 @@ pub(crate) struct Site<'a> {
     pub(super) other: Option<(Payload, bool)>,
     /// The type of a fold's previous result, if that is in scope.
     pub(super) before: Option<TokenStream>,
+    /// The type that an aggregate function accumulates, if the expression computes a value of it.
+    pub(super) accumulated: Option<RustType>,
     pub(super) kind: ReturnKind,
     /// A description for messages, such as "the field `amount` of stage `payment`".
     pub(crate) title: String,
@@ -48,6 +52,17 @@ impl Site<'_> {
     /// The fields that are in scope as variables.
     pub(crate) fn in_scope(&self, names: &Names<'_>) -> Vec<Field> {
         if self.is_optional { Vec::new() } else { fields::in_scope(names, self.event) }
+    }
+
+    /// The types of its variables.
+    pub(super) fn scope<'s>(&self, processor: &'s ProcessorScope<'s>) -> Scope<'s> {
+        let scope = processor.over(self.key, self.event);
+        let scope = if self.is_optional { scope.with_optional_event() } else { scope };
+        match self.other {
+            Some((other, true)) => scope.joined(processor.seen(other), JoinKind::Left),
+            Some((other, false)) => scope.joined(processor.seen(other), JoinKind::Inner),
+            None => scope,
+        }
     }
 
     /// Whether its function may have a parameter or a field binding of this name.
@@ -103,6 +118,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             is_optional: false,
             other: None,
             before: None,
+            accumulated: None,
             kind,
             title,
         };
@@ -245,7 +261,9 @@ fn of_function<'a>(
         let kind = kind(quote!(impl ::topology_runtime::stream::aggregate::Rank));
         site(functions.rank.clone(), &ranking.by, kind, format!("the order of {title}"))
     });
-    [own, merge, remove, filter, rank].into_iter().flatten().collect()
+    let values =
+        [own, merge, remove].into_iter().flatten().map(|site| Site { accumulated: result.value_type(), ..site });
+    values.chain(filter).chain(rank).collect()
 }
 
 /// A field of a stage's output record.

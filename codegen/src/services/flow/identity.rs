@@ -49,6 +49,8 @@ impl Flow<'_> {
             let relative = format!("../../../{path}");
             quote!(.with_file(#path, include_str!(#relative)))
         });
+        let crates = self.processor.dependencies.as_file().filter(|_| has_names);
+        let crates = crates.map(|(path, text)| quote!(.with_file(#path, #text)));
         let owner = settings::type_name(self.service);
         let settings = identity.settings.iter().zip(&self.service.settings).map(|(declared, setting)| {
             let (name, field) = (&declared.name, ident(&setting.field()));
@@ -60,6 +62,6 @@ impl Flow<'_> {
             };
             quote!(.with_setting(#name, || crate::#owner::current().#field.#text))
         });
-        quote!(stream::StoreIdentity::new(#changelog, #json) #(#files)* #(#settings)*)
+        quote!(stream::StoreIdentity::new(#changelog, #json) #(#files)* #crates #(#settings)*)
     }
 }

@@ -203,7 +203,8 @@ impl<'t> Analysis<'t> {
     fn of(topology: &'t Topology, service: &'t Service) -> Option<Self> {
         let processor = service.processor().filter(|processor| processor.has_state() && !service.is_aggregate())?;
         let files = processor.functions.iter().flat_map(|functions| &functions.files);
-        let functions = FunctionIndex::new(files.map(|(path, text)| (path.as_str(), text.as_str())));
+        let files = files.map(|(path, text)| (path.as_str(), text.as_str()));
+        let functions = FunctionIndex::new(files.chain(processor.dependencies.as_file()));
         let (retractions, renames) = (topology.retractions(processor), renames(topology, processor));
         Some(Self { topology, service, processor, retractions, functions, renames })
     }

@@ -25,10 +25,10 @@ impl Builder<'_> {
             let values = [("rust.name", rust.name.as_deref()), ("rust.registry", rust.registry.as_deref())];
             settings.extend(self.present(&values, Some(rust.declared)));
             settings.extend(self.application_types("rust.types", &rust.types));
-            for CrateDependency { name, path, version, registry } in &rust.dependencies {
-                for (key, value) in [("path", path), ("version", version), ("registry", registry)] {
+            for CrateDependency { name, origin, .. } in &rust.dependencies {
+                for (key, value) in origin {
                     let key = format!("rust.dependencies.{name}.{key}");
-                    settings.extend(self.present(&[(&key, value.as_deref())], Some(rust.declared)));
+                    settings.extend(self.present(&[(&key, Some(value))], Some(rust.declared)));
                 }
             }
         }

@@ -178,6 +178,31 @@ processors:
         fix: "",
     },
     Rule {
+        code: crate::rule::UNINFERRED,
+        severity: Severity::Error,
+        summary: "A stage without `into` whose output type cannot be inferred.",
+        why: "Types are inferred from fields, literals, operators, everyday methods, aggregate functions and the \
+              signatures of `functions`. Any other field needs a `type`, and any other value an `into`.",
+        example: "\
+topics: { texts: { key: string, value: string } }
+processors:
+  count:
+    flow:
+      texts: { source: texts }
+      made: { from: texts, map: { first: \"char::from(event.as_bytes()[0])\" } }
+      rows: { to_table: made }
+",
+        fix: "\
+topics: { texts: { key: string, value: string } }
+processors:
+  count:
+    flow:
+      texts: { source: texts }
+      made: { from: texts, map: { first: { type: String, value: \"char::from(event.as_bytes()[0])\" } } }
+      rows: { to_table: made }
+",
+    },
+    Rule {
         code: "flow::no-fields",
         severity: Severity::Error,
         summary: "A field-by-field map into a schema without named fields.",

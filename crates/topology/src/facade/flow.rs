@@ -39,7 +39,7 @@ view! {
         /// The stages; every stage comes after those that it reads.
         pub flow: Vec<Stage>,
     }
-    retained { unknown_fields }
+    retained { dependencies, unknown_fields }
 }
 
 view! {

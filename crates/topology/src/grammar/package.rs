@@ -36,10 +36,13 @@ pub(crate) const RUST: Shape = Shape {
             Type::Map(MapKey::Reference(Symbol::Schema), &Type::Text),
             "Existing Serde types that producers and consumers use instead of generated ones, by JSON Schema.",
         ),
-        key("dependencies", Type::Map(MapKey::Text, &Type::Mapping(&CRATE)), "The crates with those types, by name."),
+        key("dependencies", CRATES, "The crates with those types, by name."),
     ],
     later: &[],
 };
+
+/// Crates by name, each a version requirement or a mapping, as in a `Cargo.toml`.
+pub(crate) const CRATES: Type = Type::Map(MapKey::Text, &Type::Either(&[Type::Text, Type::Mapping(&CRATE)]));
 
 pub(crate) const CRATE: Shape = Shape {
     noun: "crate",
@@ -47,6 +50,13 @@ pub(crate) const CRATE: Shape = Shape {
         key("path", Type::Text, "The directory of the crate, relative to the manifest."),
         key("version", Type::Text, "Cargo's requirement for its version, such as `2.1`. `topology package` needs it."),
         key("registry", Type::Text, "Cargo's name for the registry that has `version`."),
+        key("git", Type::Text, "The URL of the Git repository that has the crate."),
+        key("rev", Type::Text, "The commit of that repository."),
+        key("tag", Type::Text, "The tag of that repository."),
+        key("branch", Type::Text, "The branch of that repository."),
+        key("package", Type::Text, "The name of the crate, if the dependency has another one."),
+        key("features", Type::List(&Type::Text), "The features to enable."),
+        key("default-features", Type::Flag, "Whether its default features are enabled. Default: `true`."),
     ],
     later: &[],
 };

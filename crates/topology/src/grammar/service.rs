@@ -57,6 +57,8 @@ const DOWNTIME: Key = key("downtime", Type::Duration, "The longest outage that t
 const GUARANTEE: Key = key("guarantee", word::<Guarantee>(), "The processing guarantee. Default: `at_least_once`.");
 const ON_ERROR_KEY: Key = key("on_error", Type::Mapping(&ON_ERROR), "Retries, and what happens after the last one.");
 const FUNCTIONS: Key = key("functions", Type::Path, "A Rust file with user-defined functions, relative to this file.");
+const DEPENDENCIES: Key =
+    key("dependencies", super::package::CRATES, "The crates that `functions` and expressions use.");
 const STORE: Key = key("store", word::<Medium>(), "Where state is held. Default: `memory`.");
 const STANDBY: Key = key("standby", Type::Flag, "Whether every instance maintains standby replicas of all state.");
 const TESTS: Key =
@@ -195,6 +197,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         INTERNAL_TOPICS_KEY,
         ONLY_RUST,
         FUNCTIONS,
+        DEPENDENCIES,
         STORE,
         STANDBY,
         key(
@@ -242,6 +245,7 @@ pub(crate) const AGGREGATE: Shape = Shape {
         ),
         ONLY_RUST,
         FUNCTIONS,
+        DEPENDENCIES,
         STORE,
         STANDBY,
         GROUP,

@@ -7,7 +7,8 @@ use crate::internal::ir::{Emit, JoinKind, Lateness};
 const TOPIC: Type = Type::Reference(Symbol::Topic);
 const INPUT: Type = Type::Reference(Symbol::Stage);
 /// One expression for a whole value, or one for each field.
-const MAPPING: Type = Type::Either(&[Type::Expression, Type::Map(MapKey::Field, &Type::Expression)]);
+const MAPPING: Type = Type::Either(&[Type::Expression, Type::Map(MapKey::Field, &FIELD_VALUE)]);
+const FIELD_VALUE: Type = Type::Either(&[Type::Expression, Type::Mapping(&TYPED_FIELD)]);
 
 pub(crate) const STAGE: Shape = Shape {
     noun: "stage",
@@ -45,7 +46,16 @@ pub(crate) const STAGE: Shape = Shape {
         key("grace", Type::Duration, "How long a join with a versioned table waits for out-of-order rows."),
         key("process", Type::Expression, "Custom logic with per-key state and timers."),
         key("state", PAYLOAD, "The state type of a `process`."),
-        key("into", PAYLOAD, "The output type: a schema or a primitive format. A `process` can list several schemas."),
+        key(
+            "into",
+            PAYLOAD,
+            "The output type. A `process` can list several schemas. Default: the sink's, or inferred.",
+        ),
+        key(
+            "carry",
+            Type::Either(&[Type::Word(|| vec!["all"]), Type::List(&Type::Text)]),
+            "The fields of the input that a `map` or a `join` copies to its output.",
+        ),
         key(
             "sink",
             Type::Either(&[TOPIC, Type::List(&TOPIC)]),
@@ -58,6 +68,15 @@ pub(crate) const STAGE: Shape = Shape {
         ALLOW,
     ],
     later: &["doc"],
+};
+
+pub(crate) const TYPED_FIELD: Shape = Shape {
+    noun: "field",
+    keys: &[
+        key("value", Type::Expression, "The expression."),
+        key("type", Type::Text, "Its Rust type, such as `Option<String>`, if that cannot be inferred."),
+    ],
+    later: &[],
 };
 
 pub(crate) const WINDOW: Shape = Shape {

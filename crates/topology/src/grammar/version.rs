@@ -6,7 +6,7 @@
 use schema::Format;
 
 use super::word::Word;
-use crate::internal::ir::{Service, ServiceKind, Topology};
+use crate::internal::ir::{Service, ServiceKind, Stage, Topology};
 
 /// The `version` of a manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +39,7 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     denied_for_protobuf(&["lints", "FIELD_NUMBER_CHANGED"]),
     denied_for_protobuf(&["lints", "ENUM_VALUE_NUMBER_CHANGED"]),
     denied_for_protobuf(&["lints", "RESERVED_NUMBER_USED"]),
+    NULL_ORDER,
     COMPRESSION,
     INHERIT_HEADERS,
     UNKNOWN_FIELDS,
@@ -48,6 +49,14 @@ pub(crate) const CHANGED_DEFAULTS: &[ChangedDefault] = &[
     NEWER_VERSIONS,
     ON_PROBLEM,
 ];
+
+const NULL_ORDER: ChangedDefault = ChangedDefault {
+    path: &["lints", "expression::null-order"],
+    since: ManifestVersion(2),
+    old: "warn",
+    new: "deny",
+    affects: |topology| topology.processors().any(|(_, processor)| processor.flow.iter().any(may_order)),
+};
 
 pub(crate) const COMPRESSION: ChangedDefault = ChangedDefault {
     path: &["defaults", "services", "compression"],
@@ -128,6 +137,11 @@ impl ChangedDefault {
 
 const fn denied_for_protobuf(path: &'static [&'static str]) -> ChangedDefault {
     ChangedDefault { path, since: ManifestVersion(2), old: "warn", new: "deny", affects: has_protobuf }
+}
+
+fn may_order(stage: &Stage) -> bool {
+    let signs = ["<", ">", ".min(", ".max(", "cmp(", ".clamp("];
+    stage.expressions().iter().any(|(expression, _)| signs.iter().any(|sign| expression.text.contains(sign)))
 }
 
 fn has_protobuf(topology: &Topology) -> bool {

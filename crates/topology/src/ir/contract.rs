@@ -292,6 +292,11 @@ impl Schema {
         self.document.format()
     }
 
+    /// Whether it has no file in the project, because it is `double` or the inferred type of a stage.
+    pub fn is_built_in(&self) -> bool {
+        self.file.value.starts_with('/')
+    }
+
     /// The root in [`Topology::avro`], if it is an Avro schema.
     pub fn avro_root(&self) -> Option<schema::avro::TypeId> {
         match self.kind {

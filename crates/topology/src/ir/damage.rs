@@ -42,11 +42,46 @@ pub(crate) struct Damage {
     pub(crate) broken_keys: BTreeMap<Location, BTreeSet<String>>,
     /// The processors that read a table without schema files.
     pub(crate) untyped_flows: BTreeSet<Location>,
+    /// The stages whose output type could not be inferred, by the locations of their names.
+    pub(crate) untyped_stages: BTreeSet<Location>,
+    /// The missing schema files that a flow writes.
+    pub(crate) drafts: Vec<SchemaDraft>,
     /// The byte ranges of the affected declarations, as a map from start to end. The ranges do not overlap.
     extents: BTreeMap<(FileId, u32), u32>,
 }
 
+/// The first version of a schema file that does not exist yet, derived from the stage that writes its records.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SchemaDraft {
+    /// The name of the schema.
+    pub name: String,
+    /// The path of its file, relative to the manifest.
+    pub path: String,
+    /// The content of the file, or why the stage does not determine it.
+    pub text: Result<String, Vec<Diagnostic>>,
+}
+
+impl super::Topology {
+    /// The drafts of the missing schema files that a flow writes.
+    pub fn schema_drafts(&self) -> &[SchemaDraft] {
+        &self.damage.drafts
+    }
+}
+
 impl Damage {
+    /// Removes the complaints about a type that cannot be inferred, where an error in the expression is the cause.
+    pub(crate) fn blame_expressions(&self, findings: &mut Vec<Diagnostic>) {
+        if self.untyped_stages.is_empty() {
+            return;
+        }
+        let place = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
+        let is_cause = |it: &&Diagnostic| it.severity == Severity::Error && it.code.starts_with("expression::");
+        let causes: Vec<Location> = findings.iter().filter(is_cause).filter_map(place).collect();
+        let has_cause = |expression: Location| causes.iter().any(|cause| expression.contains(*cause));
+        findings.retain(|finding| finding.code != crate::rule::UNINFERRED || !place(finding).is_some_and(has_cause));
+    }
+
     /// Marks a declaration as affected.
     pub(crate) fn add(&mut self, declaration: Location) {
         self.extents.insert((declaration.file, declaration.span.start), declaration.span.end);

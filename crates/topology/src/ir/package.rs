@@ -2,10 +2,12 @@
 //!
 //! Values are as the manifest has them, and each generator has its own defaults. No value needs escaping in TOML or XML.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::version::Version;
+use codec::state_identity::digest;
+
 use super::{Language, RuntimeSource, SchemaId, Topology};
 use crate::source::{Location, Spanned};
 
@@ -45,18 +47,62 @@ pub struct RustPackage {
 /// The full names of the existing types that take the place of generated ones.
 pub type ApplicationTypes = BTreeMap<SchemaId, Spanned<String>>;
 
-/// A crate on which the events crate depends. It has a path, a version, or both.
-#[derive(Clone, Debug)]
+/// A crate on which the events crate or a processor depends, with the keys that it has in a `Cargo.toml`.
+#[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct CrateDependency {
     /// Its name.
     pub name: String,
-    /// Its directory, relative to the manifest.
-    pub path: Option<String>,
-    /// The requirement for its version.
-    pub version: Option<String>,
-    /// Cargo's name for the registry that has this version.
-    pub registry: Option<String>,
+    /// The location of its name.
+    pub declared: Location,
+    /// The keys that say where it comes from, such as `version` or `git`. A `path` is relative to the manifest.
+    pub origin: Vec<(&'static str, String)>,
+    /// The features that it enables.
+    pub features: Vec<String>,
+    /// Whether it also enables the default features.
+    pub has_default_features: bool,
+}
+
+impl CrateDependency {
+    /// The value of a key of its origin.
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.origin.iter().find(|(known, _)| *known == key).map(|(_, value)| value.as_str())
+    }
+
+    /// The name under which it is published.
+    pub fn package(&self) -> &str {
+        self.get("package").unwrap_or(&self.name)
+    }
+}
+
+/// The `dependencies` of a processor.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CrateDependencies {
+    crates: Vec<CrateDependency>,
+    constants: String,
+}
+
+impl CrateDependencies {
+    pub(crate) fn new(crates: Vec<CrateDependency>) -> Self {
+        let constants = crates.iter().map(|it| {
+            let features: BTreeSet<&String> = it.features.iter().collect();
+            let origin = it.origin.iter().map(|(key, value)| format!("{key}={value}"));
+            let words = origin.chain(features.into_iter().cloned()).chain([it.has_default_features.to_string()]);
+            format!("const {}: &str = \"{}\";", it.name.replace('-', "_"), digest(words))
+        });
+        Self { constants: constants.collect::<Vec<_>>().join(" "), crates }
+    }
+
+    /// The crates, in the order of the manifest.
+    pub fn crates(&self) -> &[CrateDependency] {
+        &self.crates
+    }
+
+    /// The path and the text of a Rust file in which each crate is a constant of its name. The identity of a state store
+    /// covers it like a file of `functions`, and so covers the crates that its code names.
+    pub fn as_file(&self) -> Option<(&'static str, &str)> {
+        (!self.crates.is_empty()).then_some(("dependencies.rs", &self.constants))
+    }
 }
 
 /// The manifest's `package.python`.

@@ -11,6 +11,12 @@ impl Topology {
         self.avro.wrapped(self[schema].avro_root()?)
     }
 
+    /// Whether expressions see the value of a payload's wrapper instead of the wrapper: for `double`, and for an inferred
+    /// type that is no record.
+    pub fn is_unwrapped(&self, payload: Payload) -> bool {
+        matches!(payload, Payload::Schema(schema) if self[schema].is_built_in()) && self.unnamed_root(payload).is_some()
+    }
+
     /// The Avro encoding of null, if a payload's schema allows null at its root. Confluent's serializers write that
     /// value as a null key or value, without a schema id.
     pub fn null_encoding(&self, payload: Payload) -> Option<Vec<u8>> {

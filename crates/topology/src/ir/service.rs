@@ -134,6 +134,8 @@ pub struct Processor {
     pub flow: Vec<Stage>,
     /// A Rust file with functions that its expressions can call.
     pub functions: Option<Functions>,
+    /// The crates that its expressions and functions can use.
+    pub dependencies: super::CrateDependencies,
     /// The state store type (`store`), if declared.
     pub state: Option<Spanned<Medium>>,
     /// The location of `standby`, if standby replicas are enabled.

@@ -2,14 +2,14 @@
 //!
 //! `rustc` does the complete check when the generated crate is built. This module reports what can be decided without
 //! the compiler, sooner and in terms of the manifest. Every error that it reports is certain to be a compiler error,
-//! but an expression without findings may still fail to compile.
+//! but an expression without findings may still fail to compile. The types come from `typing`.
 //!
 //! * [`rules`]: the explanations.
 //! * [`syntax`]: parsing, with a limit on nesting.
-//! * [`mod@scope`]: the names in scope.
 //! * [`settings`]: the fields of the variable `settings`.
-//! * [`infer`]: type inference for simple cases.
+//! * [`operands`]: the operands of operators, including nullable ones.
 //! * [`walk`]: checks every subexpression.
+//! * [`results`]: the types of filters, values and fields.
 //! * [`mod@aggregate`]: the result types of aggregate functions.
 //! * [`keys`]: the types of keys, headers, times and partitions.
 //! * [`shadowing`]: fields that shadow a variable.
@@ -17,30 +17,23 @@
 mod aggregate;
 mod shadowing;
 mod keys;
+mod results;
 mod rules;
 mod syntax;
-mod scope;
 mod settings;
-mod infer;
+mod operands;
 mod walk;
 
 use std::iter;
 
-use schema::avro::NamedKind;
-
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
-use crate::internal::ir::{
-    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, SchemaId,
-    Stage, Topology,
-};
-use crate::internal::rust::{RustType, checked_types, record};
+use crate::internal::ir::{Aggregate, ExpressionRole, Function, Operation, Outcome, Processor, Stage, Topology};
+use crate::internal::rust::checked_types;
+use crate::internal::typing::{ProcessorScope, Scope, Type, Typed, Types};
 use crate::rule::Rule;
-use crate::source::{Location, Spanned};
 use aggregate::Call;
-use infer::{Infer, Inferred, converts, fits, may_wrap};
 use keys::Purpose;
-use scope::{Scope, Types};
 
 pub(super) const RULES: &[Rule] = &rules::RULES;
 
@@ -51,21 +44,24 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let rust = checked_types(topology);
     let types = Types::of(topology, &rust);
     for (service, processor) in topology.processors() {
+        let shared = ProcessorScope::new(&types, service, processor);
         let contexts = processor.sees_headers().into_iter().zip(processor.record_contexts());
         for (stage, (has_headers, context)) in processor.flow.iter().zip(contexts) {
             // An expression sees the records of its stage's first input. A source has no input stage, and sees its own
             // records.
             let input = processor.inputs(stage).next().unwrap_or(stage);
-            let functions = processor.functions.as_ref().map(|functions| &functions.names);
-            let settings = service.expression_settings();
-            let over = |input| Scope { has_headers, context, functions, settings, ..scope(&types, input) };
-            let scope = over(input);
+            let over = |input: &Stage| Scope { has_headers, context, ..shared.over(input.key, input.value) };
+            let (scope, mut found) = (over(input), Vec::new());
             for (expression, role) in stage.expressions() {
-                check_role((processor, stage), (expression, role), &scope, findings);
+                check_role((processor, stage), (expression, role), &scope, &mut found);
             }
             if let Operation::Aggregate(aggregate) = &stage.operation {
-                outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
+                outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), &mut found);
             }
+            // The output type of such a stage is a placeholder.
+            let is_untyped = topology.damage.untyped_stages.contains(&stage.declared);
+            findings
+                .extend(found.into_iter().filter(|finding| !is_untyped || finding.code.starts_with("expression::")));
         }
     }
 }
@@ -78,25 +74,20 @@ fn check_role(
     findings: &mut Vec<Diagnostic>,
 ) {
     let other = processor.inputs(stage).nth(1);
-    let scope = match (role, &stage.operation) {
+    let found = match (role, &stage.operation, other) {
         // `outcomes` checks the expressions of an aggregate, together with their functions.
-        (ExpressionRole::Aggregate, _) => return,
-        (ExpressionRole::Process { .. }, _) => {
-            let extra_names = &[processor.state_variable(expression), "stage"];
-            let scope = Scope { record: None, extra_names, is_optional: true, may_assign: true, ..*input };
-            // The compiler checks the result, which is `()` or a `Result`.
-            inferred(expression, &scope, findings);
-            return;
+        (ExpressionRole::Aggregate, ..) => return,
+        (ExpressionRole::Process { .. }, ..) => {
+            let extra_names = vec![processor.state_variable(expression), "stage"];
+            inferred(expression, &Scope { extra_names, ..input.clone().with_optional_event() }, findings)
         }
-        (ExpressionRole::Value { .. } | ExpressionRole::Field { .. }, Operation::Join(join)) => {
-            let other = other.map(|other| (other.value, join.kind.value != JoinKind::Inner));
-            let is_outer = join.kind.value == JoinKind::Outer;
-            Scope { other, is_optional: is_outer, record: input.record.filter(|_| !is_outer), ..*input }
+        (ExpressionRole::Value { .. } | ExpressionRole::Field { .. }, Operation::Join(join), Some(other)) => {
+            inferred(expression, &input.clone().joined(input.processor.seen(other.value), join.kind.value), findings)
         }
-        _ => *input,
+        _ => inferred(expression, input, findings),
     };
-    let (Some(inferred), types) = (inferred(expression, &scope, findings), scope.types) else { return };
-    let check_as = |purpose| keys::check(stage, (expression, &inferred), purpose, types);
+    let (Some(found), types) = (found, input.processor.types) else { return };
+    let check_as = |purpose| keys::check(stage, (expression, &found), purpose, types);
     findings.extend(match role {
         ExpressionRole::Time => check_as(Purpose::Time),
         ExpressionRole::Header { .. } => check_as(Purpose::Header),
@@ -104,83 +95,46 @@ fn check_role(
         ExpressionRole::Partition => check_as(Purpose::Partition),
         ExpressionRole::Key { into } => check_as(Purpose::NewKey(into.value)),
         ExpressionRole::ForeignKey => other.and_then(|table| check_as(Purpose::ForeignKey(table.key))),
-        ExpressionRole::Filter => filter(stage, expression, &inferred, types),
-        ExpressionRole::FlatMap { into } => flat_map(stage, expression, &inferred, into, types),
-        ExpressionRole::Value { into } => record(stage, expression, &inferred, into, types),
-        ExpressionRole::Field { name, into, .. } => match into.value {
-            Payload::Schema(schema) => field((name, expression), &inferred, schema, types),
-            _ => None,
-        },
+        ExpressionRole::Filter => results::filter(stage, expression, &found, types),
+        ExpressionRole::FlatMap { into } => results::flat_map(stage, expression, &found, into, types),
+        ExpressionRole::Value { into } => results::value(stage, expression, &found, into, types),
+        ExpressionRole::Field { name, into, .. } => results::field((name, expression), &found, into.value, types),
+        // The compiler checks the result of a `process`, which is `()` or a `Result`.
         ExpressionRole::Peek | ExpressionRole::Process { .. } | ExpressionRole::Aggregate => None,
     });
 }
 
-fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
-    let record = match from.value {
-        Payload::Schema(schema) => types.topology[schema].avro_root(),
-        _ => None,
-    };
-    Scope {
-        types,
-        event: from.value,
-        key: from.key,
-        record,
-        extra_names: &[],
-        covers_all_records: false,
-        other: None,
-        is_optional: false,
-        may_assign: false,
-        has_headers: false,
-        context: RecordContext::default(),
-        functions: None,
-        settings: &[],
-    }
-}
-
 /// Checks an expression regardless of its role. Returns its type, if that can be inferred.
-fn inferred(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Inferred> {
+fn inferred(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Type> {
     let syntax = syntax::parse(expression).map_err(|finding| findings.push(*finding)).ok()?;
     findings.extend(shadowing::check(&syntax, expression, scope));
-    // Only the compiler knows the Rust types of Protobuf and JSON records, so the subexpressions are not checked. The
-    // result type is still inferred if it does not depend on those types.
-    if scope.is_opaque() {
-        return Infer { scope, locals: walk::locals(&syntax) }.inferred(&syntax);
-    }
-    walk::check(&syntax, expression, scope, findings)
+    let typed = Typed::new(&syntax, scope);
+    walk::check(&syntax, (expression, &typed), scope, findings);
+    Some(typed.whole().clone()).filter(|found| *found != Type::Unknown)
 }
 
 /// Checks the function arguments and the shared expressions of an aggregate. `scopes` has the scopes of its input
 /// stages.
 fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
     let Some(scope) = scopes.first() else { return };
-    let of_all = |extra_names| Scope {
-        event: Payload::Nothing,
-        record: None,
-        covers_all_records: true,
-        has_headers: false,
-        context: RecordContext::default(),
-        extra_names,
-        ..*scope
-    };
-    let shared = of_all(if aggregate.window.is_some() { &["window"] } else { &[] });
-    let of_results = of_all(&["before", "other"]);
-    findings.extend(aggregate::format(stage, aggregate, scope.types));
+    let types = scope.processor.types;
+    let shared = scope.of_group(if aggregate.window.is_some() { &["window"] } else { &[] });
+    let of_results = scope.of_group(&["before", "other"]);
+    findings.extend(aggregate::format(stage, aggregate, types));
     for (field, outcome) in aggregate.results.iter() {
         match outcome {
             Outcome::Function { function, input, argument, merge, remove, filter, ranking } => {
-                let extra_names: &[&str] = if *function == Function::Fold { &["before"] } else { &[] };
-                let of_record = Scope { extra_names, ..scopes[*input] };
-                if let Some((condition, inferred)) =
+                let extra_names = Vec::from_iter((*function == Function::Fold).then_some("before"));
+                let of_record = Scope { extra_names, ..scopes[*input].clone() };
+                if let Some((condition, found)) =
                     filter.as_ref().and_then(|one| Some((one, inferred(one, &scopes[*input], findings)?)))
                 {
-                    findings.extend(self::filter(stage, condition, &inferred, scope.types));
+                    findings.extend(results::filter(stage, condition, &found, types));
                 }
                 let rank = ranking
                     .as_ref()
                     .and_then(|ranking| Some((&ranking.by, inferred(&ranking.by, &of_record, findings)?)));
-                findings.extend(
-                    rank.iter().filter_map(|(by, inferred)| aggregate::rank(*function, by, inferred, scope.types)),
-                );
+                findings.extend(rank.iter().filter_map(|(by, found)| aggregate::rank(*function, by, found, types)));
                 let empty_by = aggregate::may_be_empty(outcome, rank.as_ref());
                 let named =
                     [(remove, &of_record), (merge, &of_results)].into_iter().filter(|(named, _)| named.is_some());
@@ -195,119 +149,17 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
                         takes,
                         field,
                     };
-                    findings.extend(aggregate::check(&call, stage, aggregate.into.value, scope.types));
+                    findings.extend(aggregate::check(&call, stage, aggregate.into.value, types));
                 }
                 findings.extend(aggregate::sessions(outcome, stage, aggregate.window.as_ref()));
             }
             Outcome::Shared(expression) => {
-                let Some(inferred) = inferred(expression, &shared, findings) else { continue };
-                findings.extend(match (field, aggregate.into.value) {
-                    (Some(name), Payload::Schema(schema)) => {
-                        self::field((name, expression), &inferred, schema, scope.types)
-                    }
-                    _ => record(stage, expression, &inferred, &aggregate.into, scope.types),
+                let Some(found) = inferred(expression, &shared, findings) else { continue };
+                findings.extend(match field {
+                    Some(name) => results::field((name, expression), &found, aggregate.into.value, types),
+                    None => results::value(stage, expression, &found, &aggregate.into, types),
                 });
             }
         }
     }
-}
-
-fn filter(stage: &Stage, predicate: &Expression, inferred: &Inferred, types: &Types<'_>) -> Option<Diagnostic> {
-    (fits(inferred, &RustType::Bool) == Some(false)).then(|| {
-        rules::FILTER_TYPE
-            .finding(format!("filter of stage `{}` is not a boolean expression", stage.name))
-            .label(predicate.location, format!("this evaluates to {}", inferred.describe(types)))
-            .note("A filter emits the records for which its expression is `true`.")
-            .help("write a comparison, such as `... == ...` or `... > ...`")
-    })
-}
-
-fn record(
-    stage: &Stage,
-    expression: &Expression,
-    inferred: &Inferred,
-    into: &Spanned<Payload>,
-    types: &Types<'_>,
-) -> Option<Diagnostic> {
-    let expected = types.payload(into.value)?;
-    let fits = if expected == RustType::Bytes { converts(inferred, &expected) } else { fits(inferred, &expected) };
-    (fits == Some(false) && !may_wrap(inferred, &expected, types)).then(|| {
-        rules::MAP_TYPE
-            .finding(format!("{} of stage `{}` does not return the type of `into`", stage.operation.word(), stage.name))
-            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
-            .label(into.location, format!("expected `{}`", types.rust.display(&expected)))
-            .help(match types.wrapped(&expected).unwrap_or(&expected) {
-                RustType::Named(_) if !types.has_no_fields(into.value) => {
-                    format!("write `{} {{ ... }}`, or map field by field", types.rust.display(&expected))
-                }
-                other => format!("write an expression of type `{}`", types.rust.display(other)),
-            })
-    })
-}
-
-/// Reports a `flat_map` whose expression certainly does not iterate over the type of `into`.
-fn flat_map(
-    stage: &Stage,
-    expression: &Expression,
-    inferred: &Inferred,
-    into: &Spanned<Payload>,
-    types: &Types<'_>,
-) -> Option<Diagnostic> {
-    let expected = types.payload(into.value)?;
-    let suits = match inferred {
-        Inferred::Rust(RustType::Vec(item) | RustType::Option(item, _)) => {
-            let is_bytes = **item == RustType::String && expected == RustType::Bytes;
-            let item = Inferred::Rust((**item).clone());
-            is_bytes || fits(&item, &expected) != Some(false) || may_wrap(&item, &expected, types)
-        }
-        Inferred::Nothing | Inferred::Something(_) => true,
-        _ => false,
-    };
-    let display = types.rust.display(&expected);
-    (!suits).then(|| {
-        rules::MAP_TYPE
-            .finding(format!("`flat_map` of stage `{}` does not iterate over the type of `into`", stage.name))
-            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
-            .label(into.location, format!("expected items of type `{display}`"))
-            .help(format!("write a list, an `Option` or an iterator of `{display}`"))
-    })
-}
-
-fn field(
-    (name, expression): (&Spanned<String>, &Expression),
-    inferred: &Inferred,
-    into: SchemaId,
-    types: &Types<'_>,
-) -> Option<Diagnostic> {
-    let (expected, declared) = target(name, into, types)?;
-    if fits(inferred, &expected) != Some(false) {
-        return None;
-    }
-    let name = &name.value;
-    let expected_name = types.rust.display(&expected);
-    let finding = rules::MAP_TYPE
-        .finding(format!("expression for field `{name}` does not match the field's type"))
-        .label(expression.location, format!("this evaluates to {}", inferred.describe(types)));
-    let finding = match declared {
-        Some(place) => finding.label(place, format!("the field is `{expected_name}`")),
-        None => finding,
-    };
-    Some(match inferred.conversion(&expression.text, &expected, &expected_name) {
-        Some(help) => finding.help(help),
-        None => finding.help(format!("write an expression of type `{expected_name}`")),
-    })
-}
-
-/// The Rust type of the field and where its schema declares it.
-fn target(name: &Spanned<String>, into: SchemaId, types: &Types<'_>) -> Option<(RustType, Option<Location>)> {
-    let Some(root) = types.topology[into].avro_root() else {
-        let fields = record::fields(&types.topology[into], &types.topology.avro)?;
-        let field = fields.into_iter().find(|field| field.name == name.value)?;
-        return Some((field.rust_type?, field.location));
-    };
-    let NamedKind::Record(fields) = &types.topology.avro.get(root).kind else { return None };
-    let position = fields.iter().position(|field| *field.name == *name.value)?;
-    let place = fields[position].place;
-    let rust_field = types.rust.fields(root).get(position)?;
-    Some((rust_field.rust_type.clone(), types.topology.avro_location(place)))
 }

@@ -31,11 +31,13 @@ use std::collections::BTreeMap;
 
 use super::declared::Declared;
 use super::fields::Field;
+use super::outputs::Outputs;
 use super::section::Section;
 use super::tables::{self, TableSources};
 use crate::files::ProjectFiles;
 use crate::findings::Findings;
 use crate::internal::ir::{Schema, SchemaFile, SchemaId};
+use crate::name::SchemaName;
 use crate::rule::Rule;
 use crate::source::{FileId, Location, Sources};
 
@@ -58,6 +60,8 @@ pub(super) struct Contracts<'t> {
     pub(super) avro: schema::avro::Schemas,
     pub(super) avro_files: Vec<FileId>,
     pub(super) declared: Declared<'t, SchemaId>,
+    /// Every schema, also the inferred ones, which the manifest cannot name.
+    pub(super) by_name: BTreeMap<SchemaName, SchemaId>,
 }
 
 impl Contracts<'_> {
@@ -81,12 +85,12 @@ impl Contracts<'_> {
 /// Reads `schemas` and the files that it names, and adds the schemas of tables and the built-in one that `topics` use.
 pub(super) fn resolve<'t>(
     (section, topics): (&Section<'t>, &Section<'t>),
-    sources: &'t TableSources<'t>,
+    (sources, outputs): (&'t TableSources<'t>, &'t Outputs),
     project: &mut Project<'_>,
     findings: &mut Findings,
 ) -> Contracts<'t> {
     let mut declared = section.declarations();
-    let mut files = file::Files::new(project);
+    let mut files = file::Files::new(project, outputs);
     let mut drafts: Vec<Draft<'t>> = Vec::new();
     let mut positions = Declared::new("schema", "schemas");
     for entry in &section.entries {
@@ -107,15 +111,19 @@ pub(super) fn resolve<'t>(
     if let Some(used) = double::first_use(topics).filter(|_| declared.place(double::NAME).is_none()) {
         drafts.push(double::draft(used, &mut files));
     }
+    drafts.extend(outputs.plan.iter().flat_map(|plan| &plan.schemas).map(|it| draft::inferred(it, &mut files)));
     let texts = references::link(&drafts, &positions, &mut files, findings);
     let avro = avro::parse(&drafts, &texts, findings);
     avro.check_listed(&drafts, &texts, findings);
-    let mut schemas = Vec::with_capacity(drafts.len());
+    let (mut schemas, mut by_name) = (Vec::with_capacity(drafts.len()), BTreeMap::new());
     for draft in drafts {
         let key = draft.key.clone();
         let Some(schema) = document::schema(draft, &texts, &avro, findings) else { continue };
-        declared.declare_at(key.value, key.location, Some(SchemaId(schemas.len())));
+        if !schema.is_built_in() || key.value == double::NAME {
+            declared.declare_at(key.value, key.location, Some(SchemaId(schemas.len())));
+        }
+        by_name.insert(schema.name.clone(), SchemaId(schemas.len()));
         schemas.push(schema);
     }
-    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, declared }
+    Contracts { schemas, files: texts.files, avro: avro.schemas, avro_files: avro.files, declared, by_name }
 }

@@ -4,8 +4,8 @@
 //! from front to back.
 //!
 //! * [`stage`]: the keys of a stage and its operation.
-//! * [`mapping`]: expressions and `map`.
-//! * [`mod@aggregate`]: aggregate functions and windows.
+//! * [`output`]: `into` and `carry`; [`mapping`]: expressions and `map`.
+//! * [`mod@aggregate`]: aggregate functions and windows; [`results`]: arithmetic over those functions.
 //! * [`join`]: stream and table joins.
 //! * [`enrich`]: calls to external systems.
 //! * [`sink`]: output topics and partitions.
@@ -22,6 +22,8 @@ mod functions;
 mod join;
 mod mapping;
 mod order;
+mod output;
+mod results;
 mod sink;
 mod stage;
 mod test;
@@ -31,12 +33,14 @@ use std::cell::RefCell;
 pub(super) use event_sourced::aggregate;
 use indexmap::IndexMap;
 use order::Order;
+use output::{Output, Owner};
 
 use super::contract::{Contracts, Project};
 use super::declared::Declared;
 use super::fields::{Field, Fields};
+use super::outputs::Outputs;
 use super::service::reading;
-use super::time;
+use super::{dependency, time};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::internal::ir::{Choice, Processor, ServiceKind, Stage, Topic, TopicId};
@@ -53,6 +57,7 @@ pub(super) struct Scope<'s, 't> {
     pub(super) declared: &'s Declared<'t, TopicId>,
     /// The lists of schemas, to which a `process` can add its output types.
     pub(super) choices: &'s RefCell<Vec<Choice>>,
+    pub(super) outputs: &'s Outputs,
 }
 
 pub(super) fn processor<'t>(
@@ -62,7 +67,12 @@ pub(super) fn processor<'t>(
     findings: &mut Findings,
 ) -> Option<ServiceKind> {
     let flow = fields.require("flow", "{ STAGE: { source: TOPIC } }", findings);
-    let flow = flow.and_then(|field| flow_of(&field, scope, findings));
+    let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
+    let owner = Owner {
+        name: fields.subject.name.unwrap_or_default(),
+        functions: functions.as_ref().and_then(|functions| Some(&functions.as_ref()?.names)),
+    };
+    let flow = flow.and_then(|field| flow_of(&field, (scope, owner), findings));
     let reading = reading(fields, scope.topology, name, findings);
     let state = fields.get("store").and_then(|field| field.word(findings));
     let standby = standby(fields, findings);
@@ -74,7 +84,7 @@ pub(super) fn processor<'t>(
     let max_clock_skew =
         limit("max_clock_skew", "1d", "A record that is more than a day ahead of the wall clock fails.");
     let unknown_fields = fields.get("unknown_fields").and_then(|field| field.word(findings)).map(|word| word.value);
-    let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
+    let dependencies = dependency::of_service(fields, findings);
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
         let subject =
@@ -85,6 +95,7 @@ pub(super) fn processor<'t>(
         reading,
         flow,
         functions: functions.map_or(Some(None), |functions| functions.map(Some))?,
+        dependencies,
         state,
         standby,
         idle,
@@ -100,7 +111,11 @@ fn standby(fields: &Fields<'_>, findings: &mut Findings) -> Option<Location> {
     field.flag(findings)?.then(|| field.key.location())
 }
 
-fn flow_of<'t>(field: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) -> Option<Vec<Stage>> {
+fn flow_of<'t>(
+    field: &Field<'t>,
+    (scope, owner): (&Scope<'_, 't>, Owner<'_>),
+    findings: &mut Findings,
+) -> Option<Vec<Stage>> {
     let entries = field.named_entries(findings)?;
     if entries.is_empty() {
         findings.push(
@@ -114,11 +129,17 @@ fn flow_of<'t>(field: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings
     let mut drafts = IndexMap::with_capacity(entries.len());
     let mut functions = IndexMap::with_capacity(entries.len());
     for entry in &entries {
-        let draft = stage::draft(entry, scope, findings);
+        let draft = stage::draft(entry, &Output::new(scope, owner, entry.key.text()), findings);
         if let Some(first) = functions.insert(entry.key.text().replace('-', "_"), entry.key) {
             findings.push(same_function(entry.key, first));
         }
         drafts.insert(entry.key.text(), (entry.key, draft));
+    }
+    for (name, (key, draft)) in &drafts {
+        let derived = draft.as_ref().and_then(|draft| draft.result.as_ref()).map(|_| results::stage_name(name));
+        if let Some(other) = derived.and_then(|derived| functions.get(&derived.replace('-', "_"))) {
+            findings.push(results::name_taken(*key, *other));
+        }
     }
     let stages = Order::new(&drafts, scope, findings).run();
     (!stages.is_empty()).then_some(stages)

@@ -4,7 +4,7 @@
 //! * [`application`]: the application's own types.
 //! * [`runtime`]: the runtime that the packages depend on.
 
-mod notation;
+pub(super) mod notation;
 mod application;
 pub(super) mod runtime;
 

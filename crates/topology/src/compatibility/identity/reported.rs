@@ -50,7 +50,9 @@ impl Analysis<'_> {
 
     /// The items of `functions` that the expressions of those stages name.
     fn upstream_functions(&self, id: StageId) -> Option<BTreeSet<String>> {
-        self.processor.functions.as_ref()?;
+        if self.processor.functions.is_none() && self.processor.dependencies.crates().is_empty() {
+            return None;
+        }
         let expressions = self.upstream(id).into_iter().flat_map(|id| {
             let own = self.processor.stage(id).expressions().into_iter();
             own.filter(|(_, role)| !matches!(role, ExpressionRole::Peek)).map(move |(expression, _)| (id, expression))

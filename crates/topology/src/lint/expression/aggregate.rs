@@ -1,15 +1,15 @@
 //! Checks that the results of aggregate functions match the types of their fields.
 
-use schema::avro::{Logical, NamedKind};
+use schema::Format;
+use schema::avro::NamedKind;
 
-use super::infer::{Inferred, converts};
+use super::results::target;
 use super::rules::{AGGREGATE_TYPE, FOLD_SESSIONS};
-use super::scope::Types;
-use super::target;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::internal::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShape};
-use crate::internal::rust::{RustType, record};
+use crate::internal::rust::record;
+use crate::internal::typing::{Named, Type, Types};
 use crate::source::{Location, Spanned};
 
 /// One call of an aggregate function, with its argument.
@@ -22,7 +22,7 @@ pub(super) struct Call<'a> {
     pub(super) empty_by: Option<(Location, &'static str)>,
     pub(super) argument: Option<&'a Expression>,
     /// The type of the argument, if it is known.
-    pub(super) takes: Option<Inferred>,
+    pub(super) takes: Option<Type>,
     /// The result field; `None` if the function computes the whole value.
     pub(super) field: Option<&'a Spanned<String>>,
 }
@@ -83,10 +83,7 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
 
 /// The location and the label of a filter or nullable rank that can leave a function without any record. `rank` is the
 /// second argument of `max_by` or `min_by`.
-pub(super) fn may_be_empty(
-    outcome: &Outcome,
-    rank: Option<&(&Expression, Inferred)>,
-) -> Option<(Location, &'static str)> {
+pub(super) fn may_be_empty(outcome: &Outcome, rank: Option<&(&Expression, Type)>) -> Option<(Location, &'static str)> {
     let Outcome::Function { filter, .. } = outcome else { return None };
     let filtered = filter.as_ref().map(|filter| (filter.location, "no record may pass this"));
     let null = rank.filter(|(_, inferred)| inferred.is_nullable()).map(|(by, _)| (by.location, "this may be null"));
@@ -94,14 +91,13 @@ pub(super) fn may_be_empty(
 }
 
 /// Checks that the second argument of `max_by` or `min_by` can be compared.
-pub(super) fn rank(function: Function, by: &Expression, inferred: &Inferred, types: &Types<'_>) -> Option<Diagnostic> {
-    use RustType as R;
-    let Inferred::Rust(rust) = inferred.not_null()? else { return None };
-    let is_ordered = matches!(rust, R::Bool | R::String | R::Bytes | R::Logical(_)) || is_number(&rust);
+pub(super) fn rank(function: Function, by: &Expression, inferred: &Type, types: &Types<'_>) -> Option<Diagnostic> {
+    let rank = inferred.not_null();
+    let is_ordered = !matches!(rank, Type::Unit | Type::Vec(_) | Type::Map(_) | Type::Named(_) | Type::Quotient);
     (!is_ordered).then(|| {
         AGGREGATE_TYPE
             .finding(format!("`{}` cannot compare its second argument", function.name()))
-            .label(by.location, format!("this evaluates to {}", inferred.describe(types)))
+            .label(by.location, format!("this evaluates to {}", types.describe(inferred)))
             .help("pass a number, a string, a time, or a tuple of those")
     })
 }
@@ -118,10 +114,10 @@ pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types
 /// value while all its arguments are null or filtered out, or while its input in a cogroup has had no record.
 fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
     let (rust_type, declared) = match (call.field, into) {
-        (Some(field), Payload::Schema(schema)) => target(field, schema, types)?,
-        _ => (types.payload(into)?, None),
+        (Some(field), _) => target(field, into, types)?,
+        (None, _) => (types.payload(into), None),
     };
-    if !call.typed_as.needs_a_record() || matches!(rust_type, RustType::Option(..)) {
+    if !call.typed_as.needs_a_record() || rust_type.is_nullable() {
         return None;
     }
     let name = call.function.name();
@@ -147,7 +143,7 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
                 .help(target),
         );
     }
-    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Inferred::is_nullable))?;
+    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Type::is_nullable))?;
     Some(
         AGGREGATE_TYPE
             .finding(format!("`{name}` of stage `{}` may be null, but its result is not nullable", stage.name))
@@ -160,13 +156,13 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
 
 /// Reports a result type that is a union of null and several other types. Such a union can be encoded only as a field
 /// of a record.
-fn unstorable(expected: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+fn unstorable(expected: &Type, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
     match expected {
-        RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) => unstorable(inner, types, place),
-        RustType::Union(id) if types.rust.union(*id).null.is_some() => Some(
+        Type::Option(inner) | Type::Vec(inner) | Type::Map(inner) => unstorable(inner, types, place),
+        Type::Named(Named::Union(id)) if types.rust.union(*id).null.is_some() => Some(
             AGGREGATE_TYPE
                 .finding("an aggregate cannot store a union of null and several other types")
-                .label(place, format!("this has type `{}`", types.rust.display(expected)))
+                .label(place, format!("this has type `{}`", types.display(expected)))
                 .help("wrap the union in a record, or aggregate the whole value with `last(event)` and `map` it"),
         ),
         _ => None,
@@ -174,27 +170,24 @@ fn unstorable(expected: &RustType, types: &Types<'_>, place: Location) -> Option
 }
 
 /// The type that a function's result must have, without a surrounding `Option`; `None` if it is unknown.
-fn expected(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> Option<RustType> {
-    let rust_type = match (field, into) {
-        (None, _) => types.payload(into)?,
-        (Some(field), Payload::Schema(schema)) => target(field, schema, types)?.0,
-        (Some(_), _) => return None,
+fn expected(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> Option<Type> {
+    let declared = match field {
+        // `format` reports a whole record that is not Avro.
+        None => Some(types.payload(into)).filter(|whole| whole.format().is_none_or(|format| format == Format::Avro))?,
+        Some(field) => target(field, into, types)?.0,
     };
-    Some(match rust_type {
-        RustType::Option(inner, _) => *inner,
-        rust_type => rust_type,
-    })
+    Some(declared.not_null().clone()).filter(|expected| *expected != Type::Unknown)
 }
 
-fn wrong_result(call: &Call<'_>, expected: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+fn wrong_result(call: &Call<'_>, expected: &Type, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
     let (fits, makes) = match call.typed_as {
         Function::Count | Function::CountDistinct | Function::Sum => (is_number(expected), "a number"),
-        Function::Average => (*expected == RustType::F64, "a `double`"),
-        Function::Collect => (matches!(expected, RustType::Vec(_)), "a list"),
+        Function::Average => (*expected == Type::F64, "a `double`"),
+        Function::Collect => (matches!(expected, Type::Vec(_)), "a list"),
         Function::Min | Function::Max => (has_order(expected, types), "an ordered type"),
         Function::First | Function::Last | Function::Fold | Function::MinBy | Function::MaxBy => (true, ""),
     };
-    let display = types.rust.display(expected);
+    let display = types.display(expected);
     (!fits).then(|| {
         AGGREGATE_TYPE
             .finding(format!("`{}` returns {makes}, not `{display}`", call.function.name()))
@@ -204,71 +197,64 @@ fn wrong_result(call: &Call<'_>, expected: &RustType, types: &Types<'_>, place: 
 }
 
 /// Reports an argument whose type does not suit the function.
-fn wrong_argument(call: &Call<'_>, expected: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
+fn wrong_argument(call: &Call<'_>, expected: &Type, types: &Types<'_>) -> Option<Diagnostic> {
     let (argument, inferred) = (call.argument?, call.takes.as_ref()?);
     let expected = match (call.typed_as, expected) {
-        (Function::Collect, RustType::Vec(item)) => item,
+        (Function::Collect, Type::Vec(item)) => item,
         _ => expected,
     };
-    let takes_nulls = call.function == Function::Fold || matches!(expected, RustType::Option(..));
-    let value = if takes_nulls { inferred.clone() } else { inferred.not_null()? };
+    let takes_nulls = call.function == Function::Fold || expected.is_nullable();
+    let value = Some(if takes_nulls { inferred } else { inferred.not_null() }).filter(|it| **it != Type::Unknown)?;
     // A `bool` converts to a number, but as the result of a `fold` it is most likely an accidental comparison.
-    let compares =
-        call.function == Function::Fold && matches!(value, Inferred::Rust(RustType::Bool)) && is_number(expected);
+    let compares = call.function == Function::Fold && *value == Type::Bool && is_number(expected);
     let name = call.function.name();
-    let (message, help) = match (call.function, &value) {
-        (Function::Average, Inferred::Integer | Inferred::Float) => return None,
-        (Function::Average, Inferred::Rust(rust)) if is_number(rust) => return None,
+    let (message, help) = match (call.function, value) {
+        (Function::Average, number) if is_number(number) => return None,
         (Function::Average, _) => {
             (format!("`{name}` takes a number"), "pass a number, for example by casting with `as f64`".to_owned())
         }
-        (Function::CountDistinct, _) if has_floats(&value) => (
+        (Function::CountDistinct, _) if has_floats(value) => (
             format!("`{name}` cannot compare floating-point numbers"),
             "pass an integer, such as the result of `to_bits()`".to_owned(),
         ),
         (Function::Count | Function::CountDistinct, _) => return None,
-        _ if !compares && converts(&value, expected) != Some(false) => return None,
-        (Function::MinBy | Function::MaxBy, _) if matches!(expected, RustType::Vec(_)) => (
+        _ if !compares && (value.may_convert(expected) || value.may_fill(expected)) => return None,
+        (Function::MinBy | Function::MaxBy, _) if matches!(expected, Type::Vec(_)) => (
             format!("`{name}` returns one value, not a list"),
             "add the length of the list, such as `limit = 10`".to_owned(),
         ),
         _ => (
             format!("the argument of `{name}` does not match its result type"),
-            format!("pass an expression of type `{}`", types.rust.display(expected)),
+            format!("pass an expression of type `{}`", types.display(expected)),
         ),
     };
     Some(
         AGGREGATE_TYPE
             .finding(message)
-            .label(argument.location, format!("this evaluates to {}", inferred.describe(types)))
+            .label(argument.location, format!("this evaluates to {}", types.describe(inferred)))
             .help(help),
     )
 }
 
-fn is_number(rust: &RustType) -> bool {
-    use RustType as R;
-    matches!(rust, R::I32 | R::I64 | R::F32 | R::F64 | R::Logical(Logical::Decimal { .. }))
+fn is_number(value: &Type) -> bool {
+    value.is_integer() || value.is_float() || value.is_decimal()
 }
 
 /// Whether a type may implement `PartialOrd`.
-fn has_order(rust: &RustType, types: &Types<'_>) -> bool {
-    match rust {
-        RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) | RustType::Boxed(inner) => {
-            has_order(inner, types)
-        }
-        RustType::Named(id) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
-        RustType::Union(_) => false,
+fn has_order(value: &Type, types: &Types<'_>) -> bool {
+    match value {
+        Type::Option(inner) | Type::Vec(inner) | Type::Map(inner) => has_order(inner, types),
+        Type::Named(Named::Avro(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
+        Type::Named(Named::Union(_)) => false,
         _ => true,
     }
 }
 
 /// Whether a type is, or is a container of, `f32` or `f64`, which do not implement `Hash`. The fields of records are
 /// not examined.
-fn has_floats(inferred: &Inferred) -> bool {
-    match inferred {
-        Inferred::Rust(RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner)) => {
-            has_floats(&Inferred::Rust((**inner).clone()))
-        }
-        _ => matches!(inferred, Inferred::Float | Inferred::Rust(RustType::F32 | RustType::F64)),
+fn has_floats(value: &Type) -> bool {
+    match value {
+        Type::Option(inner) | Type::Vec(inner) | Type::Map(inner) => has_floats(inner),
+        _ => value.is_float(),
     }
 }

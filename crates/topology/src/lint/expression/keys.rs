@@ -2,14 +2,14 @@
 
 use schema::avro::{Logical, NamedKind};
 
-use super::infer::{Inferred, converts, may_wrap};
+use super::results::{has_no_fields, may_wrap};
 use super::rules::{NULL_KEY, RESULT_TYPE};
-use super::scope::Types;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::internal::ir::{Payload, Stage};
 use crate::internal::rust::RustType;
 use crate::internal::rust::record::{self, RecordField};
+use crate::internal::typing::{Named, Type, Types};
 
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {
@@ -26,19 +26,19 @@ pub(super) enum Purpose {
 /// Reports an expression whose type certainly does not suit its purpose, and a new key that may be null.
 pub(super) fn check(
     stage: &Stage,
-    (expression, inferred): (&Expression, &Inferred),
+    (expression, inferred): (&Expression, &Type),
     purpose: Purpose,
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
-    let value = inferred.not_null();
+    let value = Some(inferred.not_null()).filter(|value| **value != Type::Unknown);
     let (suits, what, help) = match purpose {
         Purpose::NewKey(key) => {
             let help = format!("{}, or name the type of the new key with `into`", key_help(key, types));
-            (value.is_none_or(|value| is_key(&value, key, types)), "`key_by`", help)
+            (value.is_none_or(|value| is_key(value, key, types)), "`key_by`", help)
         }
         Purpose::ForeignKey(key) => {
             let help = format!("{}, to match the key type of the table", key_help(key, types));
-            (value.is_none_or(|value| is_key(&value, key, types)), "`on`", help)
+            (value.is_none_or(|value| is_key(value, key, types)), "`on`", help)
         }
         Purpose::Header => {
             let help = "convert it to a string, such as with `format!` or `.clone().unwrap_or_default()`";
@@ -46,29 +46,29 @@ pub(super) fn check(
         }
         Purpose::Time => {
             let help = match value {
-                Some(Inferred::Rust(RustType::Logical(Logical::LocalTimestampMillis))) => {
+                Some(Type::Logical(Logical::LocalTimestampMillis)) => {
                     "a local timestamp has no time zone; if it is in UTC, write `TimestampMillis(FIELD.0)`"
                 }
-                Some(Inferred::Rust(RustType::Logical(Logical::LocalTimestampMicros))) => {
+                Some(Type::Logical(Logical::LocalTimestampMicros)) => {
                     "a local timestamp has no time zone; if it is in UTC, write `TimestampMicros(FIELD.0)`"
                 }
                 _ => "write a timestamp, or epoch milliseconds as an `i64`",
             };
-            (value.is_none_or(|value| is_time(&value)), "`time`", help.to_owned())
+            (value.is_none_or(is_time), "`time`", help.to_owned())
         }
         Purpose::Partition => (is_integer(inferred), "`partition`", "write an integer that cannot be null".to_owned()),
         Purpose::Topic => {
-            let is_string = matches!(inferred, Inferred::Rust(RustType::String));
+            let is_string = matches!(inferred, Type::String);
             (is_string, "`choose`", "write a string with the name of a topic".to_owned())
         }
     };
     if !suits {
         // If null is allowed, the mismatch is in the type inside the `Option`.
         let takes_null = matches!(purpose, Purpose::NewKey(_) | Purpose::ForeignKey(_) | Purpose::Time);
-        let wrong = inferred.not_null().filter(|_| takes_null).unwrap_or_else(|| inferred.clone());
+        let wrong = value.filter(|_| takes_null).unwrap_or(inferred);
         let finding = RESULT_TYPE
-            .finding(format!("{what} of stage `{}` cannot be {}", stage.name, wrong.describe(types)))
-            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
+            .finding(format!("{what} of stage `{}` cannot be {}", stage.name, types.describe(wrong)))
+            .label(expression.location, format!("this evaluates to {}", types.describe(inferred)))
             .note("The generated crate would not compile.");
         return Some(finding.help(help));
     }
@@ -87,13 +87,18 @@ fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
         ))
 }
 
+/// The type of a primitive or Avro key.
+fn known_key(key: Payload, types: &Types<'_>) -> Option<Type> {
+    Some(types.payload(key))
+        .filter(|found| !matches!(found, Type::Unknown | Type::Named(Named::Json(_) | Named::Message(_))))
+}
+
 fn key_help(key: Payload, types: &Types<'_>) -> String {
-    match (key, types.payload(key)) {
+    match (key, known_key(key, types)) {
         (Payload::String, _) => "convert it to a string".to_owned(),
-        (_, Some(expected)) => format!(
-            "write an expression of type `{}`",
-            types.rust.display(types.wrapped(&expected).unwrap_or(&expected))
-        ),
+        (_, Some(expected)) => {
+            format!("write an expression of type `{}`", types.display(&types.wrapped(&expected).unwrap_or(expected)))
+        }
         (_, None) => match &plain_properties(key, types)[..] {
             [] => "write a record of the key schema".to_owned(),
             [only] => format!("write a value of the key's property `{}`", only.name),
@@ -116,51 +121,44 @@ fn plain_properties(key: Payload, types: &Types<'_>) -> Vec<RecordField> {
     }
 }
 
-fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
-    match (key, types.payload(key)) {
+fn is_key(value: &Type, key: Payload, types: &Types<'_>) -> bool {
+    match (key, known_key(key, types)) {
         (Payload::String, _) => is_displayed(value, types),
-        (_, Some(expected)) => converts(value, &expected) != Some(false) || may_wrap(value, &expected, types),
-        // A key with several schemas accepts only an Avro record. A Protobuf or JSON key with fields never accepts a
-        // primitive value, unless it is plain JSON with one property.
-        (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
+        (_, Some(expected)) => value.may_convert(&expected) || may_wrap(value, &expected, types),
+        // A key with several schemas accepts only a record. A Protobuf or JSON key with fields never accepts a primitive
+        // value, unless it is plain JSON with one property.
+        _ if matches!(value, Type::Named(_)) => true,
+        (Payload::OneOf(_), None) => false,
         (_, None) => match &plain_properties(key, types)[..] {
             [RecordField { rust_type: Some(expected @ (RustType::I64 | RustType::String)), .. }] => {
-                converts(value, expected) != Some(false)
+                value.may_convert(&Type::from(expected))
             }
             [_] => true,
-            _ => types.has_no_fields(key),
+            [_, ..] if matches!(value, Type::Tuple(_)) => true,
+            _ => has_no_fields(key, types),
         },
     }
 }
 
 /// Whether a type may implement `Display`.
-fn is_displayed(inferred: &Inferred, types: &Types<'_>) -> bool {
-    use RustType as R;
-    match inferred {
-        Inferred::Rust(wrapper) if types.wrapped(wrapper).is_some() => true,
-        Inferred::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
-        Inferred::Nothing
-        | Inferred::Something(_)
-        | Inferred::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => {
-            false
-        }
-        _ => true,
+fn is_displayed(value: &Type, types: &Types<'_>) -> bool {
+    match value {
+        wrapper if types.wrapped(wrapper).is_some() => true,
+        Type::Named(Named::Avro(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
+        Type::Named(Named::Union(_)) | Type::Option(_) | Type::Vec(_) | Type::Map(_) | Type::Result(_) => false,
+        _ => !matches!(value, Type::Unit | Type::Bytes | Type::Tuple(_) | Type::Quotient),
     }
 }
 
-fn is_time(inferred: &Inferred) -> bool {
-    use RustType as R;
-    match inferred {
-        Inferred::Rust(R::Logical(logical)) => {
+fn is_time(value: &Type) -> bool {
+    match value {
+        Type::Logical(logical) => {
             matches!(logical, Logical::TimestampMillis | Logical::TimestampMicros | Logical::TimestampNanos)
         }
-        _ => matches!(inferred, Inferred::Integer | Inferred::Rust(R::I64)),
+        _ => matches!(value, Type::Integer | Type::I64),
     }
 }
 
-fn is_integer(inferred: &Inferred) -> bool {
-    matches!(
-        inferred,
-        Inferred::Integer | Inferred::Size | Inferred::Rust(RustType::I32 | RustType::I64 | RustType::Bool)
-    )
+fn is_integer(value: &Type) -> bool {
+    value.is_integer() || *value == Type::Bool
 }

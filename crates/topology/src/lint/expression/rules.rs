@@ -161,6 +161,16 @@ pub(super) const OPERAND_TYPE: Rule = Rule {
     fix: filter!("amount > 0.0"),
 };
 
+pub(super) const NULL_ORDER: Rule = Rule {
+    code: "expression::null-order",
+    severity: Severity::Warning,
+    summary: "An ordering comparison of a value that may be null. It is an error in manifest version 2.",
+    why: "Rust orders `None` before every `Some`, so `age < Some(18)` is true for every record without an age. In SQL, \
+          such a comparison is never true.",
+    example: filter!("note.as_deref() < Some(\"m\")"),
+    fix: filter!("note.as_deref().is_some_and(|note| note < \"m\")"),
+};
+
 pub(super) const FILTER_TYPE: Rule = Rule {
     code: "flow::filter-type",
     severity: Severity::Error,
@@ -174,8 +184,8 @@ pub(super) const MAP_TYPE: Rule = Rule {
     code: "flow::map-type",
     severity: Severity::Error,
     summary: "A map expression whose type does not match its field or the `into` type.",
-    why: "The generated crate would not compile. There are no implicit conversions, except that a `string` field \
-          accepts any Rust string.",
+    why: "The generated crate would not compile. A value converts by itself only if nothing is lost: to a nullable \
+          or wider field, from `&str` to a string, and between decimals.",
     example: map!("lines.len()"),
     fix: map!("lines.len() as f64"),
 };
@@ -270,7 +280,7 @@ pub(super) const HIDDEN_VARIABLE: Rule = Rule {
     fix: settings!("event.key == \"color\""),
 };
 
-pub(super) const RULES: [Rule; 15] = [
+pub(super) const RULES: [Rule; 16] = [
     SYNTAX,
     TOO_COMPLEX,
     UNKNOWN_NAME,
@@ -279,6 +289,7 @@ pub(super) const RULES: [Rule; 15] = [
     UNKNOWN_VARIANT,
     ASSIGNMENT,
     OPERAND_TYPE,
+    NULL_ORDER,
     FILTER_TYPE,
     MAP_TYPE,
     AGGREGATE_TYPE,

@@ -4,9 +4,9 @@
 //! meaning when its schema gains such a field.
 
 use super::rules::HIDDEN_VARIABLE;
-use super::scope::Scope;
 use crate::diagnostic::Diagnostic;
 use crate::expression::{Expression, Used};
+use crate::internal::typing::Scope;
 
 /// A finding for each name in an expression that is both a field and a variable.
 pub(super) fn check(syntax: &syn::Expr, expression: &Expression, scope: &Scope<'_>) -> Vec<Diagnostic> {

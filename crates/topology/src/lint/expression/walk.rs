@@ -3,53 +3,47 @@
 use std::collections::BTreeSet;
 
 use schema::suggest::nearest;
-use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
 use syn::{Expr, Member, Pat};
 
-use super::infer::{Infer, Inferred, agree, fits, is_arithmetic, is_comparison, is_logical};
-use super::rules::{ASSIGNMENT, MISSING_FIELD, OPERAND_TYPE, UNKNOWN_FIELD, UNKNOWN_NAME, UNKNOWN_VARIANT};
-use super::scope::{Defined, Scope};
+use super::operands::Operands;
+use super::rules::{ASSIGNMENT, MISSING_FIELD, UNKNOWN_FIELD, UNKNOWN_NAME, UNKNOWN_VARIANT};
+use super::settings;
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::internal::ir::{RecordContext, Setting};
-use crate::internal::rust::{RustField, RustType};
+use crate::internal::rust::RustField;
+use crate::internal::typing::{Defined, Named, Scope, Type, Typed};
 use crate::source::Location;
 use crate::verbatim::Verbatim;
 
-/// Checks an expression. Returns its type, if that can be inferred.
+/// Checks an expression, whose types are those of `typed`.
 pub(super) fn check(
     syntax: &Expr,
-    expression: &Expression,
+    (expression, typed): (&Expression, &Typed),
     scope: &Scope<'_>,
     findings: &mut Vec<Diagnostic>,
-) -> Option<Inferred> {
+) {
     let mut locals = Locals::default();
     locals.visit_expr(syntax);
-    let infer = Infer { scope, locals: locals.names };
+    // The generator decides the Rust names of Protobuf fields, so only the compiler knows all names of such a record.
+    let is_open = |value: &Type| matches!(value.not_null(), Type::Unknown | Type::Named(Named::Message(_)));
+    let has_open_names = locals.has_items || scope.event.as_ref().is_some_and(is_open);
+    let operands = Operands { expression, typed, types: scope.processor.types };
     let first = findings.len();
-    let mut walk = Walk { infer, expression, has_items: locals.has_items, findings };
+    let mut walk = Walk { scope, operands, locals: locals.names, has_open_names, findings };
     walk.visit_expr(syntax);
-    if let (Expr::Path(path), true) = (syntax, scope.covers_all_records)
+    if let (Expr::Path(path), true) = (syntax, scope.event.is_none())
         && let Some(ident) = path.path.get_ident()
     {
         walk.function_as_value(ident);
     }
-    let inferred = walk.infer.inferred(syntax);
     if !expression.verbatim.as_ref().is_some_and(Verbatim::is_unbroken) {
         // The expression differs from its YAML source through folding or escapes. A fix would have to reproduce those,
         // so none is offered.
         findings[first..].iter_mut().for_each(|finding| finding.fix = None);
     }
-    inferred
-}
-
-/// The names that an expression itself binds.
-pub(super) fn locals(syntax: &Expr) -> BTreeSet<String> {
-    let mut locals = Locals::default();
-    locals.visit_expr(syntax);
-    locals.names
 }
 
 /// Collects the names and items that an expression itself declares.
@@ -71,10 +65,12 @@ impl<'ast> Visit<'ast> for Locals {
 }
 
 struct Walk<'w> {
-    infer: Infer<'w>,
-    expression: &'w Expression,
-    /// Whether the expression declares functions or constants, which can have any name.
-    has_items: bool,
+    scope: &'w Scope<'w>,
+    operands: Operands<'w>,
+    /// The names that the expression itself binds. They shadow the names of the scope.
+    locals: BTreeSet<String>,
+    /// Whether any name may be in scope, as if the expression declares functions or constants.
+    has_open_names: bool,
     findings: &'w mut Vec<Diagnostic>,
 }
 
@@ -104,33 +100,33 @@ impl<'ast> Visit<'ast> for Walk<'_> {
     }
 
     fn visit_expr_field(&mut self, field: &'ast syn::ExprField) {
-        if let (Member::Named(name), Some(Inferred::Rust(RustType::Named(id)))) =
-            (&field.member, self.infer.inferred(&field.base))
+        if let (Member::Named(name), &Type::Named(Named::Avro(id))) =
+            (&field.member, self.operands.typed.of(&field.base))
         {
-            let types = self.infer.scope.types;
+            let types = self.operands.types;
             let fields = types.rust.fields(id);
             if !fields.is_empty() {
-                self.member(name, fields, &types.name(id));
+                self.member(name, fields, &types.rust.path(id).ident);
             }
         }
-        self.findings.extend(self.infer.unknown_setting(field, self.expression));
+        self.findings.extend(settings::check(field, self.operands.expression, self.operands.typed));
         visit::visit_expr_field(self, field);
     }
 
     fn visit_expr_struct(&mut self, inferred: &'ast syn::ExprStruct) {
-        if let Some(Defined::Record(id)) = self.infer.scope.types.find(inferred.path.segments.iter()) {
-            let types = self.infer.scope.types;
-            self.literal(inferred, types.rust.fields(id), &types.name(id));
+        if let Some(Defined::Record(id)) = self.operands.types.find(inferred.path.segments.iter()) {
+            let types = self.operands.types;
+            self.literal(inferred, types.rust.fields(id), &types.rust.path(id).ident);
         }
         visit::visit_expr_struct(self, inferred);
     }
 
     fn visit_expr_assign(&mut self, assign: &'ast syn::ExprAssign) {
         let is_local = match &*assign.left {
-            Expr::Path(path) => path.path.get_ident().is_some_and(|name| self.infer.locals.contains(&name.to_string())),
-            _ => self.has_items || !self.infer.locals.is_empty(),
+            Expr::Path(path) => path.path.get_ident().is_some_and(|name| self.locals.contains(&name.to_string())),
+            _ => self.has_open_names || !self.locals.is_empty(),
         };
-        if is_local || self.infer.scope.may_assign {
+        if is_local || self.scope.extra_names.contains(&"stage") {
             return visit::visit_expr_assign(self, assign);
         }
         let at = self.at(&assign.eq_token);
@@ -143,27 +139,27 @@ impl<'ast> Visit<'ast> for Walk<'_> {
         self.findings.push(finding);
     }
 
+    fn visit_expr_method_call(&mut self, call: &'ast syn::ExprMethodCall) {
+        self.findings.extend(self.operands.method(call));
+        visit::visit_expr_method_call(self, call);
+    }
+
     fn visit_expr_binary(&mut self, binary: &'ast syn::ExprBinary) {
-        if is_logical(&binary.op) {
-            self.condition(&binary.left);
-            self.condition(&binary.right);
-        } else if is_comparison(&binary.op) || is_arithmetic(&binary.op) {
-            self.operands(binary);
-        }
+        self.findings.extend(self.operands.binary(binary));
         visit::visit_expr_binary(self, binary);
     }
 }
 
 impl Walk<'_> {
     fn at(&self, node: &impl syn::spanned::Spanned) -> Location {
-        self.expression.locate(node.span().byte_range())
+        self.operands.expression.locate(node.span().byte_range())
     }
 
     /// Checks an identifier that is used as a value.
     fn name(&mut self, ident: &syn::Ident) {
         let name = ident.to_string();
-        let scope = self.infer.scope;
-        let is_known = self.has_items || self.infer.locals.contains(&name) || scope.has(&name);
+        let scope = self.scope;
+        let is_known = self.has_open_names || self.locals.contains(&name) || scope.has(&name);
         if is_known || ["drop", "self", "crate", "super", "_"].contains(&name.as_str()) {
             return;
         }
@@ -177,8 +173,7 @@ impl Walk<'_> {
             self.findings.push(finding.help("declare them next to `flow`, such as `settings: { limit: 100 }`"));
             return;
         }
-        if let Some([label, note, help]) = unavailable(&name).filter(|_| name == "header" || !scope.covers_all_records)
-        {
+        if let Some([label, note, help]) = unavailable(&name).filter(|_| name == "header" || scope.event.is_some()) {
             self.findings.push(finding.label(self.at(ident), label).note(note).help(help));
             return;
         }
@@ -201,7 +196,7 @@ impl Walk<'_> {
             );
             return;
         }
-        if scope.covers_all_records {
+        if scope.event.is_none() {
             let seen = if scope.extra_names.is_empty() { "`key`" } else { "`key` and `window`" };
             self.findings.push(
                 finding
@@ -214,26 +209,28 @@ impl Walk<'_> {
             return;
         }
         let finding = finding.label(self.at(ident), "no field has this name");
-        let fields = scope.fields();
-        let functions = scope.functions.into_iter().flatten().map(String::as_str);
+        let fields = &scope.fields;
+        let functions = scope.processor.functions.into_iter().flatten().map(String::as_str);
         let candidates = fields.iter().map(|field| field.ident.as_str()).chain(["event", "key"]);
         let candidates = candidates.chain(scope.extra_names.iter().copied()).chain(functions);
         self.findings.push(match nearest(&name, candidates) {
             Some(near) => finding.help(format!("did you mean `{near}`?")).fix(self.at(ident), near),
-            None if scope.is_optional => {
+            None if scope.event.as_ref().is_some_and(Type::is_nullable) => {
                 finding.help("use `event` for the value, which is an `Option` here, and `key` for the key")
             }
             None if fields.is_empty() => finding.help("use `event` for the value and `key` for the key"),
-            None => finding.help(format!("the fields of the value are {}", listed(fields))),
+            None => finding.help(format!(
+                "the fields of the value are {}",
+                listed(fields.iter().map(|field| field.ident.as_str()))
+            )),
         });
     }
 
     /// Reports a call of a variable, unless a function has the same name.
     fn called(&mut self, ident: &syn::Ident) {
-        let (name, scope) = (ident.to_string(), self.infer.scope);
-        let is_function = scope.functions.is_some_and(|functions| functions.contains(&name))
-            || (scope.has_headers && name == "header");
-        if !is_function && !self.has_items && !self.infer.locals.contains(&name) && scope.name(&name).is_some() {
+        let (name, scope) = (ident.to_string(), self.scope);
+        let is_function = scope.processor.is_function(&name) || (scope.has_headers && name == "header");
+        if !is_function && !self.has_open_names && !self.locals.contains(&name) && scope.variable(&name).is_some() {
             let finding = UNKNOWN_NAME
                 .finding(format!("`{name}` is not a function in this expression"))
                 .label(self.at(ident), "this is a variable")
@@ -245,9 +242,9 @@ impl Walk<'_> {
     /// Reports a function name that is used, without a call, as the whole result of an aggregate. The user may have
     /// meant a field of the same name.
     fn function_as_value(&mut self, ident: &syn::Ident) {
-        let (name, scope) = (ident.to_string(), self.infer.scope);
+        let (name, scope) = (ident.to_string(), self.scope);
         let is_variable = name == "key" || scope.extra_names.contains(&name.as_str());
-        if !is_variable && scope.functions.is_some_and(|functions| functions.contains(&name)) {
+        if !is_variable && scope.processor.is_function(&name) {
             let finding = UNKNOWN_NAME
                 .finding(format!("`{name}` is not a value in this expression"))
                 .label(self.at(ident), "this is a function")
@@ -259,7 +256,7 @@ impl Walk<'_> {
     /// Checks a capitalized identifier such as `Paid`. It may be a type or a constant, so it is reported only if an
     /// enum has such a variant.
     fn bare_variant(&mut self, ident: &syn::Ident, name: &str) {
-        let types = self.infer.scope.types;
+        let types = self.operands.types;
         let is_prelude = ["None", "Some", "Ok", "Err"].contains(&name);
         let Some(path) = types.enum_with(name).filter(|path| !is_prelude && *path != name) else { return };
         let finding = UNKNOWN_NAME
@@ -272,7 +269,7 @@ impl Walk<'_> {
 
     /// Checks that the enum in a path such as `Status::Paid` has that variant.
     fn variant(&mut self, path: &syn::Path) {
-        let types = self.infer.scope.types;
+        let types = self.operands.types;
         let enclosing = path.segments.iter().take(path.segments.len().saturating_sub(1));
         let (Some(Defined::Enum(id)), Some(last)) = (types.find(enclosing), path.segments.last()) else { return };
         let name = last.ident.to_string();
@@ -282,7 +279,7 @@ impl Walk<'_> {
             return;
         }
         let finding = UNKNOWN_VARIANT
-            .finding(format!("enum `{}` has no variant `{name}`", types.name(id)))
+            .finding(format!("enum `{}` has no variant `{name}`", types.rust.path(id).ident))
             .label(self.at(&last.ident), "no such variant");
         let finding = if let Some(near) = nearest(&name, symbols.iter().map(String::as_str)) {
             finding.help(format!("did you mean `{near}`?")).fix(self.at(&last.ident), near)
@@ -302,7 +299,7 @@ impl Walk<'_> {
         let near = nearest(&name.to_string(), fields.iter().map(|field| field.ident.as_str()));
         self.findings.push(match near {
             Some(near) => finding.help(format!("did you mean `{near}`?")).fix(self.at(name), near),
-            None => finding.help(format!("its fields are {}", listed(fields))),
+            None => finding.help(format!("its fields are {}", listed(fields.iter().map(|field| field.ident.as_str())))),
         });
     }
 
@@ -328,45 +325,6 @@ impl Walk<'_> {
                 .help(format!("add `{}: ...`", first.ident));
             self.findings.push(finding);
         }
-    }
-
-    fn condition(&mut self, side: &Expr) {
-        let Some(inferred) = self.infer.inferred(side) else { return };
-        if fits(&inferred, &RustType::Bool) == Some(false) {
-            let finding = OPERAND_TYPE
-                .finding("`&&` and `||` need boolean operands")
-                .label(self.at(side), format!("this is {}", inferred.describe(self.infer.scope.types)))
-                .help("write a comparison");
-            self.findings.push(finding);
-        }
-    }
-
-    fn operands(&mut self, binary: &syn::ExprBinary) {
-        let (Some(left), Some(right)) = (self.infer.inferred(&binary.left), self.infer.inferred(&binary.right)) else {
-            return;
-        };
-        let is_text = |inferred: &Inferred| matches!(inferred, Inferred::Rust(RustType::String));
-        if agree(&left, &right) != Some(false) || (is_arithmetic(&binary.op) && (is_text(&left) || is_text(&right))) {
-            return;
-        }
-        let types = self.infer.scope.types;
-        let op = self.expression.text.get(binary.op.span().byte_range()).unwrap_or_default();
-        let finding = OPERAND_TYPE
-            .finding(format!(
-                "operator `{op}` cannot be applied to {} and {}",
-                left.describe(types),
-                right.describe(types)
-            ))
-            .label(self.at(&binary.left), format!("this is {}", left.describe(types)))
-            .label(self.at(&binary.right), format!("this is {}", right.describe(types)));
-        let finding = match replacement_operand(&left, &right, &binary.right, types) {
-            Some((replacement, is_certain)) => {
-                let finding = finding.help(format!("write `{replacement}`"));
-                if is_certain { finding.fix(self.at(&binary.right), replacement) } else { finding }
-            }
-            None => finding,
-        };
-        self.findings.push(finding);
     }
 }
 
@@ -396,37 +354,8 @@ fn unavailable(name: &str) -> Option<[&'static str; 3]> {
     })
 }
 
-/// A replacement for the right operand, and whether it is certainly correct.
-fn replacement_operand(
-    left: &Inferred,
-    right: &Inferred,
-    written: &Expr,
-    types: &super::Types<'_>,
-) -> Option<(String, bool)> {
-    let Expr::Lit(syn::ExprLit { lit, .. }) = written else { return None };
-    match (left, right, lit) {
-        (Inferred::Rust(RustType::F32 | RustType::F64), Inferred::Integer, syn::Lit::Int(number)) => {
-            Some((format!("{}.0", number.base10_digits()), true))
-        }
-        (Inferred::Rust(RustType::Named(id)), Inferred::Rust(RustType::String), syn::Lit::Str(text)) => {
-            let camel = crate::internal::rust::ident::upper_camel_case(&text.value());
-            let symbols = types.rust.symbols(*id);
-            let variant = symbols.iter().find(|symbol| **symbol == camel).map(String::as_str);
-            let variant = variant.or_else(|| nearest(&camel, symbols.iter().map(String::as_str)))?;
-            Some((format!("{}::{variant}", types.name(*id)), variant == camel))
-        }
-        (Inferred::Rust(RustType::Option(inner, _)), other, _)
-            if fits(other, inner) == Some(true) && **inner != RustType::String =>
-        {
-            Some(("Some(...)".to_owned(), false))
-        }
-        _ => None,
-    }
-}
-
-fn listed(fields: &[RustField]) -> String {
+fn listed<'n>(fields: impl ExactSizeIterator<Item = &'n str>) -> String {
     const SHOWN: usize = 8;
-    let names: Vec<_> = fields.iter().take(SHOWN).map(|field| format!("`{}`", field.ident)).collect();
     let more = if fields.len() > SHOWN { ", ..." } else { "" };
-    names.join(", ") + more
+    fields.take(SHOWN).map(|field| format!("`{field}`")).collect::<Vec<_>>().join(", ") + more
 }

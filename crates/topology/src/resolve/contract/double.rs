@@ -36,7 +36,7 @@ pub(super) fn draft(used: Location, files: &mut Files<'_, '_>) -> Draft<'static>
     )
 }
 
-pub(in crate::resolve) fn is_double(payload: Payload, schemas: &[Schema]) -> bool {
+fn is_double(payload: Payload, schemas: &[Schema]) -> bool {
     matches!(payload, Payload::Schema(id) if schemas[id.index()].file.value == DOUBLE_SCHEMA_PATH)
 }
 

@@ -3,6 +3,7 @@
 use schema::Format;
 
 use super::super::fields::{Field, Fields, Shortened, either, name};
+use super::super::outputs::InferredSchema;
 use super::super::tables::ImpliedSchema;
 use super::super::topic::owner;
 use super::file::{self, Files};
@@ -69,6 +70,14 @@ pub(super) fn implied<'t>(
     })?;
     let key = Spanned::new(name.as_str(), *location);
     Some(Draft::new((key, name.clone()), Spanned::new(path.clone(), *location), source, Format::Json))
+}
+
+/// The schema of an inferred type.
+pub(super) fn inferred<'t>(schema: &'t InferredSchema, files: &mut Files<'_, '_>) -> Draft<'t> {
+    let InferredSchema { name, path, text, location } = schema;
+    let source = files.project.sources.add(path.as_str(), text.as_str());
+    let (key, format) = (Spanned::new(name.as_str(), *location), file::format_of(path).unwrap_or(Format::Avro));
+    Draft::new((key, name.clone()), Spanned::new(path.clone(), *location), source, format)
 }
 
 /// Reads one entry and its file.

@@ -4,8 +4,10 @@ use std::io;
 
 use indexmap::IndexMap;
 use schema::Format;
+use schema::avro::Notation;
 
 use super::super::fields::{Field, Shortened};
+use super::super::outputs::Outputs;
 use super::Project;
 use crate::diagnostic::Diagnostic;
 use crate::encoding;
@@ -18,11 +20,12 @@ pub(super) struct Files<'f, 'p> {
     pub(super) project: &'f mut Project<'p>,
     /// The file at each path; `None` if an error has been reported for it.
     known: IndexMap<String, Option<FileId>>,
+    outputs: &'f Outputs,
 }
 
 impl<'f, 'p> Files<'f, 'p> {
-    pub(super) fn new(project: &'f mut Project<'p>) -> Self {
-        Self { project, known: IndexMap::new() }
+    pub(super) fn new(project: &'f mut Project<'p>, outputs: &'f Outputs) -> Self {
+        Self { project, known: IndexMap::new(), outputs }
     }
 
     pub(super) fn text(&self, file: FileId) -> &str {
@@ -34,12 +37,35 @@ impl<'f, 'p> Files<'f, 'p> {
         if let Some(known) = self.known.get(path) {
             return *known;
         }
-        let read = read_named(self.project, path, field, findings);
+        let mut drafts = self.outputs.plan.iter().flat_map(|plan| &plan.drafts);
+        if drafts.any(|draft| draft.path == path) {
+            let finding =
+                Diagnostic::error("schema::file-not-found", format!("file `{}` does not exist", Shortened(path)));
+            let help = "run `topology schema draft` to derive it from the flow that writes it, or correct the path";
+            findings.push(field.point(finding, "no such file").help(help));
+            return None;
+        }
+        let read = read_named(self.project, path, field, findings).or_else(|| self.placeholder(path));
         // A failure is not cached, so that each entry that names a broken file gets a finding. Duplicates are merged.
         if read.is_some() {
             self.known.insert(path.to_owned(), read);
         }
         read
+    }
+
+    /// An empty record in place of a file that does not exist, so that inference sees the flow that would write it.
+    fn placeholder(&mut self, path: &str) -> Option<FileId> {
+        let is_missing = self.project.files.read(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+        let format = format_of(path).filter(|_| is_missing && self.outputs.plan.is_none())?;
+        let name = format!("Missing{}", self.known.len());
+        let text = match format {
+            Format::Avro if Notation::of_path(path) == Notation::Idl => return None,
+            Format::Avro => format!(r#"{{"type": "record", "name": "{name}", "fields": []}}"#),
+            Format::Protobuf => format!(r#"syntax = "proto3"; message {name} {{}}"#),
+            Format::Json => format!(r#"{{"title": "{name}", "type": "object"}}"#),
+        };
+        self.outputs.missing.borrow_mut().insert(path.to_owned());
+        Some(self.project.sources.add_relative(path, text))
     }
 
     /// Reads an imported file; `Ok(None)` if it does not exist, or if it is broken and has been reported.

@@ -6,11 +6,12 @@ use syn::ext::IdentExt as _;
 use syn::punctuated::Punctuated;
 use syn::{Expr, Ident, Token};
 
-use super::super::contract::{Contracts, double};
+use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, either};
 use super::super::time::{self, duration};
 use super::super::unit;
-use super::{arguments, mapping};
+use super::output::Output;
+use super::{arguments, mapping, results};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
@@ -38,33 +39,37 @@ struct Call<'e> {
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
     (operation, members): (&Field<'t>, &[Field<'t>]),
-    contracts: &Contracts<'t>,
+    output: &Output<'_, 't>,
     findings: &mut Findings,
 ) -> Option<Aggregate> {
     const EXPECTED: &str = "a function such as `count()`, or a mapping of fields to functions";
     let window = fields.get("window");
     // The other keys are checked even if the window is broken.
     let window = window.map(|field| self::window(&field, findings));
-    let into = mapping::into(fields, contracts, findings);
     let members: Vec<String> = members.iter().map(|member| member.value.text().replace('-', "_")).collect();
-    let outcome = |field: &Field<'t>, findings: &mut Findings| outcome(field, &members, findings);
-    let results = match operation.value.kind() {
-        Kind::Scalar(_) if into.as_ref().is_some_and(|into| double::is_double(into.value, &contracts.schemas)) => {
-            let field = Spanned::new("value".to_owned(), operation.location());
-            Results::Fields(vec![(field, outcome(operation, findings)?)])
-        }
-        Kind::Scalar(_) => Results::Value(outcome(operation, findings)?),
-        Kind::Mapping(_) => {
-            Results::Fields(mapping::by_field(operation, into.as_ref()?, contracts, findings, outcome)?)
-        }
-        _ => return operation.mismatch(EXPECTED, findings),
+    let (results, into) = if results::are_computed(operation, output, &members) {
+        results::resolve(fields, (operation, &members), output, findings)?
+    } else {
+        let into = output.payload(fields, findings);
+        let outcome = |field: &Field<'t>, findings: &mut Findings| {
+            outcome(mapping::expression(field, findings)?, &members, findings)
+        };
+        let wrapped = into.as_ref().and_then(|into| output.wrapped_field(into.value, operation.location()));
+        let results = match (operation.value.kind(), wrapped) {
+            (Kind::Scalar(_), Some(field)) => Results::Fields(vec![(field, outcome(operation, findings)?)]),
+            (Kind::Scalar(_), None) => Results::Value(outcome(operation, findings)?),
+            (Kind::Mapping(_), _) => {
+                Results::Fields(mapping::by_field(operation, (into.as_ref()?, &[]), output, findings, outcome)?)
+            }
+            _ => return operation.mismatch(EXPECTED, findings),
+        };
+        (results, into?)
     };
     let window = match window {
         None => None,
         Some(window) => Some(window?),
     };
-    let into = into?;
-    Some(Aggregate { window, results, nullable_fields: nullable_fields(into.value, contracts), into })
+    Some(Aggregate { window, results, nullable_fields: nullable_fields(into.value, output.scope.contracts), into })
 }
 
 fn nullable_fields(into: Payload, contracts: &Contracts<'_>) -> Box<[String]> {
@@ -74,8 +79,7 @@ fn nullable_fields(into: Payload, contracts: &Contracts<'_>) -> Box<[String]> {
 }
 
 /// Reads an aggregate function, or an expression over `key` and `window`. `lint` checks its Rust syntax.
-fn outcome(field: &Field<'_>, members: &[String], findings: &mut Findings) -> Option<Outcome> {
-    let expression = mapping::expression(field, findings)?;
+pub(super) fn outcome(expression: Expression, members: &[String], findings: &mut Findings) -> Option<Outcome> {
     let Ok(syntax) = expression.parse() else { return Some(Outcome::Shared(expression)) };
     let Some(call) = Call::of(&syntax, members) else { return Some(Outcome::Shared(expression)) };
     let name = call.name.to_string();
@@ -137,7 +141,7 @@ fn unknown_function(
         .note(format!("Expected {}.", either(&names)));
     match nearest {
         Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(expression.locate(at), nearest),
-        None => finding.help("use one of these functions, and compute anything else in a downstream `map`"),
+        None => finding.help("use one of these functions, alone or in an expression"),
     }
 }
 

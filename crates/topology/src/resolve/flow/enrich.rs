@@ -2,10 +2,9 @@
 
 use std::num::NonZeroU32;
 
-use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
 use super::super::service::{MAX_CONCURRENCY, deadline};
-use super::mapping;
+use super::output::Output;
 use crate::findings::Findings;
 use crate::grammar::stage::ENRICH;
 use crate::internal::ir::Enrich;
@@ -17,10 +16,10 @@ const CONCURRENCY: NonZeroU32 = NonZeroU32::new(16).expect("it is not 0");
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,
-    contracts: &Contracts<'t>,
+    output: &Output<'_, 't>,
     findings: &mut Findings,
 ) -> Option<Enrich> {
-    let into = mapping::into(fields, contracts, findings);
+    let into = output.payload(fields, findings);
     let bounds = Fields::read(&ENRICH, operation.subject.name, operation.key, operation.value, findings)?;
     let concurrency = bounds.get("concurrency").and_then(|field| field.count(MAX_CONCURRENCY, findings));
     let deadline = bounds.get("deadline").and_then(|field| deadline(&field, findings));

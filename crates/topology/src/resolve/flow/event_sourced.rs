@@ -25,6 +25,7 @@ pub(in crate::resolve) fn aggregate<'t>(
     let standby = standby(fields, findings);
     let functions = fields.require("functions", "FILE.rs", findings);
     let functions = functions.and_then(|field| functions::resolve(&field, project, findings));
+    let dependencies = crate::resolve::dependency::of_service(fields, findings);
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
         let subject =
@@ -36,6 +37,7 @@ pub(in crate::resolve) fn aggregate<'t>(
         reading,
         flow,
         functions: Some(functions?),
+        dependencies,
         state,
         standby,
         unknown_fields: None,

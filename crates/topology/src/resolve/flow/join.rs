@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
 use super::super::time;
 use super::mapping;
+use super::output::Output;
 use crate::findings::Findings;
 use crate::grammar::stage::WITHIN;
 use crate::internal::ir::{Join, JoinKind, Within};
@@ -13,7 +13,7 @@ use crate::source::Spanned;
 use crate::syntax::Kind;
 
 /// Reads the join's type, window and output mapping.
-pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Findings) -> Option<Join> {
+pub(super) fn resolve<'t>(fields: &Fields<'t>, output: &Output<'_, 't>, findings: &mut Findings) -> Option<Join> {
     let kind = fields.get("kind").map(|field| field.word(findings));
     let kind = kind.flatten().unwrap_or(Spanned::new(JoinKind::Inner, fields.place));
     let on = fields.get("on").map(|field| mapping::expression(&field, findings));
@@ -21,7 +21,7 @@ pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findin
     let grace =
         fields.get("grace").and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.location())));
     let map = fields.require("map", "{ FIELD: EXPRESSION }", findings);
-    let (mapping, into) = mapping::resolve(fields, &map?, contracts, findings)?;
+    let (mapping, into) = mapping::resolve(fields, &map?, output, findings)?;
     let within = match within {
         None => None,
         Some(within) => Some(within?),

@@ -6,6 +6,7 @@ use schema::avro::NamedKind;
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, list};
+use super::output::Output;
 use crate::case::snake_case;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -27,29 +28,46 @@ struct Target<'c> {
     fields: Option<IndexMap<String, RecordField>>,
 }
 
-/// Reads `map` and `into` of a stage.
+/// Reads `map`, `carry` and `into` of a stage.
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,
-    contracts: &Contracts<'t>,
+    output: &Output<'_, 't>,
     findings: &mut Findings,
 ) -> Option<(Mapping, Spanned<Payload>)> {
+    resolve_with(fields, operation, output, findings, expression)
+}
+
+/// As [`resolve`], with another way to read each expression.
+pub(super) fn resolve_with<'t>(
+    fields: &Fields<'t>,
+    operation: &Field<'t>,
+    output: &Output<'_, 't>,
+    findings: &mut Findings,
+    mut read: impl FnMut(&Field<'t>, &mut Findings) -> Option<Expression>,
+) -> Option<(Mapping, Spanned<Payload>)> {
     const EXPECTED: &str = "an expression, or a mapping of fields to expressions";
-    let into = into(fields, contracts, findings);
-    match operation.value.kind() {
+    let (into, carry) = (output.payload(fields, findings), fields.get("carry"));
+    let mapping = match operation.value.kind() {
+        Kind::Scalar(_) if carry.is_some() => {
+            return operation.mismatch("a mapping of fields to expressions, because the stage has `carry`", findings);
+        }
         Kind::Scalar(_) => {
-            let mapping = Mapping::Expression(expression(operation, findings)?);
-            into.map(|into| (mapping, into))
+            let expression = read(operation, findings)?;
+            match output.wrapped_field(into.as_ref()?.value, operation.location()) {
+                Some(field) => Mapping::Fields(vec![FieldMapping { field, expression }]),
+                None => Mapping::Expression(expression),
+            }
         }
         Kind::Mapping(_) => {
-            let into = into?;
-            let mappings =
-                by_field(operation, &into, contracts, findings, |entry, findings| expression(entry, findings))?;
-            let mappings = mappings.into_iter().map(|(field, expression)| FieldMapping { field, expression }).collect();
-            Some((Mapping::Fields(mappings), into))
+            let carried = carry.map(|carry| output.carried(&carry, findings)).unwrap_or_default();
+            let own = by_field(operation, (into.as_ref()?, &carried), output, findings, read)?;
+            let own = own.into_iter().map(|(field, expression)| FieldMapping { field, expression });
+            Mapping::Fields(carried.into_iter().chain(own).collect())
         }
-        _ => operation.mismatch(EXPECTED, findings),
-    }
+        _ => return operation.mismatch(EXPECTED, findings),
+    };
+    Some((mapping, into?))
 }
 
 /// The headers that a sink adds.
@@ -60,16 +78,6 @@ pub(super) fn headers(field: &Field<'_>, findings: &mut Findings) -> Vec<FieldMa
         Some(FieldMapping { field, expression: expression(entry, findings)? })
     };
     entries.iter().filter_map(header).collect()
-}
-
-/// Reads `into`, the output type of a stage: a schema or a primitive type.
-pub(super) fn into<'t>(
-    fields: &Fields<'t>,
-    contracts: &Contracts<'t>,
-    findings: &mut Findings,
-) -> Option<Spanned<Payload>> {
-    let field = fields.require("into", "SCHEMA", findings)?;
-    payload(&field, contracts, findings)
 }
 
 /// Reads `state`, the type that a `process` stores for each key: a primitive or any schema.
@@ -106,15 +114,15 @@ pub(super) fn payload<'t>(
     Some(Spanned::new(Payload::Schema(schema), text.location))
 }
 
-/// Reads `key_by` as a `map` whose `into` defaults to `string`. A mapping of fields must name its schema.
+/// Reads `key_by` as a `map` whose `into` defaults to `string`, unless it is a mapping of fields.
 pub(super) fn key<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,
-    contracts: &Contracts<'t>,
+    output: &Output<'_, 't>,
     findings: &mut Findings,
 ) -> Option<(Mapping, Spanned<Payload>)> {
     if fields.get("into").is_some() || matches!(operation.value.kind(), Kind::Mapping(_)) {
-        return resolve(fields, operation, contracts, findings);
+        return resolve(fields, operation, output, findings);
     }
     Some((Mapping::Expression(expression(operation, findings)?), Spanned::new(Payload::String, operation.location())))
 }
@@ -142,15 +150,20 @@ pub(super) fn keep_key_type(operation: &mut Operation, (key, value): (Payload, P
     }
 }
 
-/// Reads the entry for each field of a stage's output record.
+/// Reads the entry for each field of a stage's output record, besides those that it carries.
 pub(super) fn by_field<'t, T>(
     operation: &Field<'t>,
-    into: &Spanned<Payload>,
-    contracts: &Contracts<'t>,
+    (into, carried): (&Spanned<Payload>, &[FieldMapping]),
+    output: &Output<'_, 't>,
     findings: &mut Findings,
     mut read: impl FnMut(&Field<'t>, &mut Findings) -> Option<T>,
 ) -> Option<Vec<(Spanned<String>, T)>> {
-    let entries = operation.named_entries(findings)?;
+    let (entries, contracts) = (operation.named_entries(findings)?, output.scope.contracts);
+    let mut read = |entry: &Field<'t>, findings: &mut Findings| read(&output.value_of(entry, findings)?, findings);
+    if output.is_open.get() {
+        let name = |entry: &Field<'t>| Spanned::new(entry.key.text().to_owned(), entry.key.location());
+        return entries.iter().map(|entry| Some((name(entry), read(entry, findings)?))).collect();
+    }
     let Payload::Schema(schema) = into.value else {
         let message = format!(
             "`{}` of {} maps fields, but its output type has no fields",
@@ -172,7 +185,7 @@ pub(super) fn by_field<'t, T>(
         read(entry, findings).map(|value| (field, value))
     };
     let found = entries.iter().filter_map(|entry| known(entry, findings)).collect();
-    target.check_missing(operation, &entries, findings);
+    target.check_missing(operation, (&entries, carried), findings);
     Some(found)
 }
 
@@ -279,8 +292,13 @@ impl<'c> Target<'c> {
     }
 
     /// Reports required fields that have no expression, except those that a misspelt key probably refers to.
-    fn check_missing(&self, operation: &Field<'_>, entries: &[Field<'_>], findings: &mut Findings) {
-        let mut mapped: IndexSet<&str> = IndexSet::with_capacity(entries.len());
+    fn check_missing(
+        &self,
+        operation: &Field<'_>,
+        (entries, carried): (&[Field<'_>], &[FieldMapping]),
+        findings: &mut Findings,
+    ) {
+        let mut mapped: IndexSet<&str> = carried.iter().map(|mapping| mapping.field.value.as_str()).collect();
         for entry in entries {
             let name = entry.key.text();
             let meant = if self.get(name).is_some() { None } else { self.nearest(name, findings) };

@@ -4,11 +4,12 @@ use indexmap::IndexMap;
 
 use super::super::declared::is_spelling;
 use super::super::fields::{Field, list};
-use super::Scope;
 use super::stage::Draft;
+use super::{Scope, results};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::internal::ir::{Operation, Stage, StageId, Topic};
+use crate::name::StageName;
 use crate::source::Spanned;
 use crate::syntax::Value;
 
@@ -103,8 +104,25 @@ impl<'s, 't> Order<'s, 't> {
     /// Adds a stage to the flow, if it and all its inputs are valid.
     fn place(&mut self, index: usize) -> State {
         let Some(stage) = self.stage(index) else { return State::Broken };
-        self.stages.push(stage);
-        State::Placed(StageId(self.stages.len() - 1))
+        let Some((_, (_, Some(draft)))) = self.drafts.get_index(index) else { return State::Broken };
+        let result = draft.result.clone().and_then(|map| self.result_stage(&stage, map));
+        self.stages.extend([stage].into_iter().chain(result));
+        // The stage stays in the flow, so that `lint` reports the errors in its expressions.
+        if draft.is_untyped { State::Broken } else { State::Placed(StageId(self.stages.len() - 1)) }
+    }
+
+    /// The `map` that follows an aggregation, which is the next stage to be added.
+    fn result_stage(&self, aggregation: &Stage, operation: Operation) -> Option<Stage> {
+        let Operation::Map { into, .. } = &operation else { return None };
+        let name = |name: &StageName| results::stage_name(name.as_str()).parse().ok();
+        Some(Stage {
+            name: name(&aggregation.name)?,
+            was: aggregation.was.as_ref().and_then(|was| Some(Spanned::new(name(&was.value)?, was.location))),
+            inputs: vec![Spanned::new(StageId(self.stages.len()), aggregation.declared)],
+            value: into.value,
+            operation,
+            ..aggregation.clone()
+        })
     }
 
     fn stage(&mut self, index: usize) -> Option<Stage> {
@@ -112,7 +130,7 @@ impl<'s, 't> Order<'s, 't> {
         let draft = draft.as_ref()?;
         let inputs = draft.inputs.iter().map(|input| self.input(draft, input)).collect::<Option<Vec<_>>>()?;
         let passed = inputs.first().map(|input| &self.stages[input.value.0]).map(|stage| (stage.key, stage.value));
-        if draft.operation.is_merge() {
+        if draft.operation.is_merge() && !self.scope.outputs.has_placeholders() {
             self.check_same_types(draft, &inputs)?;
         }
         let mut operation = draft.operation.clone();
@@ -186,9 +204,11 @@ impl<'s, 't> Order<'s, 't> {
 
     /// The stage that an input of a draft names, if it is in the flow and emits records.
     fn input(&mut self, draft: &Draft<'t>, input: &Field<'t>) -> Option<Spanned<StageId>> {
-        let State::Placed(id) = self.states[self.drafts.get_index_of(input.value.text())?] else {
-            return None;
-        };
+        let (index, _, (_, read)) = self.drafts.get_full(input.value.text())?;
+        let State::Placed(id) = self.states[index] else { return None };
+        // Late records leave an aggregation before its `map`.
+        let is_before_map = matches!(draft.operation, Operation::Late) && read.as_ref()?.result.is_some();
+        let id = StageId(id.0.checked_sub(is_before_map.into())?);
         let stage = &self.stages[id.0];
         if let Operation::Sink(_) = stage.operation {
             let message = format!("stage `{}` reads `{}`, which is a sink", draft.name, stage.name);

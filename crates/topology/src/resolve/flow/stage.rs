@@ -3,7 +3,8 @@
 use super::super::fields::{Field, Fields, either, list, name};
 use super::super::time;
 use super::super::topic::Payloads;
-use super::{Scope, aggregate, enrich, join, mapping, sink};
+use super::output::Output;
+use super::{aggregate, enrich, join, mapping, sink};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -37,13 +38,14 @@ const OPERATIONS: [&str; 20] = [
     "sink",
 ];
 /// The keys that apply only to some operations, each with those operations.
-const COMPANIONS: [(&str, &[&str]); 13] = [
+const COMPANIONS: &[(&str, &[&str])] = &[
     ("history", &["table", "to_table"]),
     ("time", &["source", "table"]),
     ("choose", &["sink"]),
     ("partition", &["sink"]),
     ("headers", &["sink"]),
     ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process"]),
+    ("carry", &["map", "join"]),
     ("state", &["process"]),
     ("cogroup", &["aggregate"]),
     ("window", &["aggregate"]),
@@ -67,9 +69,13 @@ pub(super) struct Draft<'t> {
     pub(super) operation: Operation,
     pub(super) time: Option<Expression>,
     pub(super) headers: Vec<FieldMapping>,
+    /// The `map` that computes with the results of an aggregation.
+    pub(super) result: Option<Operation>,
+    /// Whether its output type could not be inferred, so that no stage can read it.
+    pub(super) is_untyped: bool,
 }
 
-pub(super) fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) -> Option<Draft<'t>> {
+pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &mut Findings) -> Option<Draft<'t>> {
     let declared = entry.key.location();
     let name = name("stage", entry.key.text(), declared, findings);
     let fields = Fields::of_named(&STAGE, entry.key, entry.value, findings)?;
@@ -99,8 +105,9 @@ pub(super) fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
     // The aggregate functions of a cogroup refer to its input stages by name, so pass those stages along.
     let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
-    let operation = self::operation(&fields, (&operation, members), scope, findings)?;
-    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers })
+    let operation = self::operation(&fields, (&operation, members), output, findings)?;
+    let (result, is_untyped) = (output.result.take(), output.is_untyped(declared));
+    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers, result, is_untyped })
 }
 
 /// The fields that name the input stages. `reader` is the stage's `cogroup` field if it has one, and otherwise its
@@ -119,9 +126,10 @@ fn inputs<'t>(fields: &Fields<'t>, reader: Field<'t>, findings: &mut Findings) -
 fn operation<'t>(
     fields: &Fields<'t>,
     (operation, members): (&Field<'t>, &[Field<'t>]),
-    scope: &Scope<'_, 't>,
+    output: &Output<'_, 't>,
     findings: &mut Findings,
 ) -> Option<Operation> {
+    let scope = output.scope;
     Some(match operation.key_name() {
         "source" => Operation::Source { topic: scope.declared.find(operation, findings)? },
         "global" => Operation::Global { topic: scope.declared.find(operation, findings)? },
@@ -131,7 +139,7 @@ fn operation<'t>(
             Operation::Table { topic: topic?, history: history.map_or(Some(None), |history| history.map(Some))? }
         }
         "to_stream" => Operation::ToStream,
-        "join" => Operation::Join(join::resolve(fields, scope.contracts, findings)?),
+        "join" => Operation::Join(join::resolve(fields, output, findings)?),
         "filter" => Operation::Filter { predicate: mapping::expression(operation, findings)? },
         "else" => Operation::Else,
         "peek" => Operation::Peek { effect: mapping::expression(operation, findings)? },
@@ -141,28 +149,26 @@ fn operation<'t>(
         "dedupe" => Operation::Dedupe { within: time::duration(operation, findings)? },
         "suppress" => Operation::Suppress { wait: time::duration(operation, findings)? },
         "key_by" => {
-            let (key, into) = mapping::key(fields, operation, scope.contracts, findings)?;
+            let (key, into) = mapping::key(fields, operation, output, findings)?;
             Operation::KeyBy { key, into }
         }
         "flat_map" => {
-            let into = mapping::into(fields, scope.contracts, findings);
+            let into = output.payload(fields, findings);
             Operation::FlatMap { values: mapping::expression(operation, findings)?, into: into? }
         }
-        "enrich" => Operation::Enrich(enrich::resolve(fields, operation, scope.contracts, findings)?),
+        "enrich" => Operation::Enrich(enrich::resolve(fields, operation, output, findings)?),
         "process" => {
             let keeps = mapping::state(fields, scope.contracts, findings);
             let into = match fields.get("into").filter(|field| matches!(field.value.kind(), Kind::Sequence(_))) {
                 Some(list) => Payloads { contracts: scope.contracts, choices: &mut scope.choices.borrow_mut() }
                     .read(&list, findings),
-                None => mapping::into(fields, scope.contracts, findings),
+                None => output.payload(fields, findings),
             };
             Operation::Process { step: mapping::expression(operation, findings)?, keeps: keeps?, into: into? }
         }
-        "aggregate" => {
-            Operation::Aggregate(aggregate::resolve(fields, (operation, members), scope.contracts, findings)?)
-        }
+        "aggregate" => Operation::Aggregate(aggregate::resolve(fields, (operation, members), output, findings)?),
         _ => {
-            let (mapping, into) = mapping::resolve(fields, operation, scope.contracts, findings)?;
+            let (mapping, into) = mapping::resolve(fields, operation, output, findings)?;
             Operation::Map { mapping, into }
         }
     })
@@ -233,6 +239,7 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
         "cogroup" => finding
             .note("`cogroup` lists the inputs of an `aggregate`.")
             .help("use `from`, or `merge` the stages upstream"),
+        "carry" => finding.note("`carry` copies fields in a `map` or a `join`.").help("remove `carry`"),
         "window" => finding.note("Only an `aggregate` can have a window.").help("remove `window`"),
         "state" if matches!(field.value.text(), "disk" | "memory") => finding
             .note("`state` declares the state type of a `process`. `store` selects where a processor stores its state.")

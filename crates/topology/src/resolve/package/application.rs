@@ -8,10 +8,13 @@ use schema::internal::CollectMap as _;
 use super::notation::{self, Notation};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::package::CRATE;
 use crate::internal::ir::{ApplicationTypes, CrateDependency, SchemaId, SchemaKind};
 use crate::resolve::contract::Contracts;
+use crate::resolve::dependency;
 use crate::resolve::fields::{Field, Fields};
+
+/// The crates that the events crate already depends on.
+const EVENTS_CRATES: [&str; 5] = ["prost", "prost-types", "serde", "serde-json", "topology-codec"];
 
 /// The schemas that entries can name.
 pub(super) struct Bindable<'a, 't> {
@@ -40,7 +43,7 @@ impl Bindable<'_, '_> {
                 );
             }
         }
-        (types, crates.iter().filter_map(|entry| dependency(entry, findings)).collect())
+        (types, crates.iter().filter_map(|entry| dependency::read(entry, &EVENTS_CRATES, findings)).collect())
     }
 
     /// Reads `classes`.
@@ -98,22 +101,4 @@ impl Bindable<'_, '_> {
         };
         entries.iter().filter_map(read).collect_map()
     }
-}
-
-fn dependency(entry: &Field<'_>, findings: &mut Findings) -> Option<CrateDependency> {
-    let name = entry.key_name();
-    if !notation::is_free_crate(name) {
-        let finding = Diagnostic::error("package::notation", format!("`{name}` cannot be the name of a dependency"));
-        findings
-            .push(finding.label(entry.key.location(), "this name").help("write the name of your own library crate"));
-        return None;
-    }
-    let fields = Fields::of_named(&CRATE, entry.key, entry.value, findings)?;
-    if fields.get("version").is_none() {
-        fields.require("path", "model", findings)?;
-    }
-    let mut text = |key: &str, expected: &str| Some(fields.get(key)?.text(expected, findings)?.value.to_owned());
-    let (path, version) = (text("path", "a directory"), text("version", "a version requirement such as `2.1`"));
-    let registry = notation::REGISTRY.get(&fields, "registry", findings);
-    Some(CrateDependency { name: name.to_owned(), path, version, registry })
 }

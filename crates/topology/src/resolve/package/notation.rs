@@ -8,7 +8,7 @@ use crate::resolve::fields::{Field, Fields};
 use crate::source::Spanned;
 
 /// The rule for one kind of value.
-pub(super) struct Notation {
+pub(in crate::resolve) struct Notation {
     /// What the value must be, as a noun phrase.
     noun: &'static str,
     /// What to write.
@@ -28,12 +28,12 @@ pub(super) const LICENSE: Notation = Notation::new(
     "an expression such as `MIT OR Apache-2.0` or `LicenseRef-Proprietary`",
     is_license,
 );
-pub(super) const REGISTRY: Notation = Notation::new(
+pub(in crate::resolve) const REGISTRY: Notation = Notation::new(
     "the name of a Cargo registry",
     "the name that `[registries]` has in Cargo's configuration, such as `acme`",
     |text| is_identifier(&text.replace('-', "_")) && !text.starts_with('-'),
 );
-pub(super) const GIT_URL: Notation = Notation::new(
+pub(in crate::resolve) const GIT_URL: Notation = Notation::new(
     "the URL of a Git repository",
     "a URL such as `https://git.example.com/topology.git` or `ssh://git@git.example.com/topology.git`",
     |text| {
@@ -116,7 +116,7 @@ impl Notation {
     }
 
     /// Reads the value of an optional key.
-    pub(super) fn get(&self, fields: &Fields<'_>, key: &str, findings: &mut Findings) -> Option<String> {
+    pub(in crate::resolve) fn get(&self, fields: &Fields<'_>, key: &str, findings: &mut Findings) -> Option<String> {
         Some(self.read(&fields.get(key)?, findings)?.value)
     }
 
@@ -138,9 +138,8 @@ impl Notation {
     }
 }
 
-/// Whether this is the name of a crate, and not of one that the events crate already depends on.
-pub(super) fn is_free_crate(name: &str) -> bool {
-    let taken = ["prost", "prost-types", "serde", "serde-json", "topology-codec"];
+/// Whether this is the name of a crate, and none of the `taken` ones.
+pub(in crate::resolve) fn is_free_crate(name: &str, taken: &[&str]) -> bool {
     is_name(name, "-_") && !taken.contains(&normalized(name).as_str())
 }
 

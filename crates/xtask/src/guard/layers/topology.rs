@@ -18,6 +18,7 @@ pub(super) const CRATE: Layered = Layered {
         &["platform", "secret"],
         &["ir"],
         &["rust"],
+        &["typing"],
         // Resolution
         &["grammar"],
         &["resolve"],

@@ -1,0 +1,84 @@
+//! Adapts `?` and the operators of decimals, where the function of an expression differs from plain Rust.
+
+use proc_macro2::TokenStream;
+use quote::{ToTokens as _, quote};
+use syn::visit_mut::{self, VisitMut};
+use syn::{Expr, parse_quote};
+use topology::internal::ir::Processor;
+use topology::internal::typing::{Typed, macro_arguments};
+
+use super::site::ReturnKind;
+use crate::internal::services::flow::mentions;
+use crate::internal::services::names::{Names, ident};
+
+struct Rewriter<'r> {
+    typed: &'r Typed,
+    /// Whether the function returns a `Result`, so that `?` needs no change.
+    returns_result: bool,
+    /// The number of enclosing closures and `async` blocks, in which `?` is their own.
+    depth: usize,
+    has_attempts: bool,
+}
+
+/// Rewrites an expression whose parts have the types of `typed`. Returns whether it has a `?`.
+pub(super) fn rewrite(expression: &mut Expr, typed: &Typed, kind: &ReturnKind) -> bool {
+    let returns_result = matches!(kind, ReturnKind::Process { .. });
+    let mut rewriter = Rewriter { typed, returns_result, depth: 0, has_attempts: false };
+    rewriter.visit_expr_mut(expression);
+    rewriter.has_attempts
+}
+
+impl VisitMut for Rewriter<'_> {
+    fn visit_expr_mut(&mut self, expression: &mut Expr) {
+        // The types are looked up by position, so this precedes any change of the operands.
+        let needs_any_decimal = matches!(expression, Expr::Binary(binary) if self.typed.needs_any_decimal(binary));
+        let is_boundary = usize::from(matches!(expression, Expr::Closure(_) | Expr::Async(_)));
+        self.depth += is_boundary;
+        visit_mut::visit_expr_mut(self, expression);
+        self.depth -= is_boundary;
+        match expression {
+            Expr::Binary(syn::ExprBinary { left, .. }) if needs_any_decimal => {
+                **left = parse_quote!(::topology_runtime::codec::AnyDecimal::from(#left));
+            }
+            Expr::Try(syn::ExprTry { expr: operand, .. }) if self.depth == 0 => {
+                self.has_attempts = true;
+                if !self.returns_result {
+                    *expression = parse_quote!(::topology_runtime::attempt!(#operand));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn visit_macro_mut(&mut self, called: &mut syn::Macro) {
+        let Some(written) = macro_arguments(called) else { return };
+        let mut arguments = written.clone();
+        arguments.iter_mut().for_each(|argument| self.visit_expr_mut(argument));
+        if arguments != written {
+            called.tokens = arguments.into_token_stream();
+        }
+    }
+
+    fn visit_item_mut(&mut self, _: &mut syn::Item) {}
+}
+
+/// Imports the codec's items for decimals that an expression names, unless a schema or `functions` has such a name.
+pub(super) fn decimal_imports(names: &Names<'_>, processor: &Processor, expression: &Expr) -> Option<TokenStream> {
+    let tokens = expression.to_token_stream();
+    let is_defined = |name: &str| {
+        let mut files = processor.functions.iter().flat_map(|functions| &functions.files);
+        let definitions = ["struct", "enum", "type", "fn", "as"].map(|keyword| format!("{keyword} {name}"));
+        let defines = |text: &str, head: &String| {
+            text.split(head.as_str())
+                .skip(1)
+                .any(|rest| !rest.starts_with(|it: char| it.is_alphanumeric() || it == '_'))
+        };
+        files.any(|(_, text)| definitions.iter().any(|head| defines(text, head)))
+            || names.topology.avro.iter().any(|(id, _)| names.types.path(id).ident == name)
+            || names.catalog.names_at_root().contains(name)
+    };
+    let used =
+        ["AnyDecimal", "Rounding", "dec"].into_iter().filter(|name| mentions(&tokens, name) && !is_defined(name));
+    let used: Vec<_> = used.map(ident).collect();
+    (!used.is_empty()).then(|| quote!(use ::topology_runtime::codec::{#(#used),*};))
+}
