@@ -5,7 +5,7 @@ from contextlib import closing
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from topology_runtime.backpressure import Backpressure
+from topology_runtime.backpressure import Backpressure, set_paused
 from topology_runtime.message import offset_of
 from topology_runtime.partition import Partition, memory_of
 
@@ -53,3 +53,32 @@ def test_blocked_partitions_over_the_budget_stop_no_other_and_lose_nothing() -> 
         assert 2 * BUDGET < held < 2 * BUDGET + (RECORDS + len(BLOCKED)) * LARGE
         poll_until(BLOCKED, RECORDS, [])
     assert all(found == list(range(RECORDS)) for found in offsets.values()), offsets
+
+
+def test_a_partition_that_was_paused_at_its_end_resumes_with_the_next_record() -> None:
+    producer = Producer({"test.mock.num.brokers": 1})
+    [broker] = producer.list_topics(timeout=30).brokers.values()
+    servers = f"{broker.host}:{broker.port}"
+    consumer = Consumer({"bootstrap.servers": servers, "group.id": "g", "enable.partition.eof": True})
+    partition, backpressure, deadline = Partition("prices", 0), Backpressure(BUDGET), time.monotonic() + 30
+
+    def write() -> None:
+        producer.produce("prices", b"1", partition=0)
+        assert producer.flush(30) == 0
+
+    def next_offset(*, is_end: bool) -> int:
+        while time.monotonic() < deadline:
+            for record in consumer.consume(1, 0.1):
+                if (record.error() is not None) == is_end:
+                    return offset_of(record)
+        raise TimeoutError
+
+    with closing(consumer):
+        write()
+        consumer.assign([TopicPartition("prices", 0, 0)])
+        partition.expected = partition.failed_offset = next_offset(is_end=True)
+        set_paused(consumer, [partition], is_paused=True)
+        write()
+        write()
+        backpressure.room(consumer, [partition])
+        assert next_offset(is_end=False) == 1

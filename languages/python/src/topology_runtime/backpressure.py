@@ -38,7 +38,7 @@ class Backpressure:
         """The number of records to poll now. Pauses and resumes partitions."""
         held = {it: it.memory() for it in partitions if it.chunks or it.taken}
         paused = sum(size for it, size in held.items() if it.is_paused)
-        set_paused(consumer, [it for it in partitions if it.is_paused and it not in held], is_paused=False)
+        _resume(consumer, [it for it in partitions if it.is_paused and it not in held])
         active = {it: size for it, size in held.items() if not it.is_paused}
         used = sum(active.values())
         limit = max(self._budget - paused, self._budget // max(len(partitions), 1)) // 4
@@ -79,6 +79,14 @@ def set_paused(consumer: Consumer, partitions: Sequence[Partition], *, is_paused
         change([TopicPartition(it.topic, it.number) for it in partitions])
         for partition in partitions:
             partition.is_paused = is_paused
+
+
+def _resume(consumer: Consumer, partitions: Sequence[Partition]) -> None:
+    set_paused(consumer, partitions, is_paused=False)
+    for partition in partitions:
+        # Before 2.13.2, confluent-kafka counts the end of a partition as a record, and would resume after that offset.
+        if partition.expected is not None and partition.failed_offset == partition.expected:
+            consumer.seek(TopicPartition(partition.topic, partition.number, partition.expected))
 
 
 def _is_one_poll_ahead(partitions: Collection[Partition]) -> bool:
