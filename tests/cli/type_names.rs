@@ -157,3 +157,24 @@ fn lint_reports_a_name_that_passes_to_another_branch() {
         assert!(remedied.starts_with('{') && !remedied.contains("schema::name-reassigned"), "{remedied}");
     }
 }
+
+#[test]
+fn a_required_constant_is_the_tag_before_an_optional_enum() {
+    let branch = |kind: &str, channels: [&str; 2]| {
+        format!(
+            r#"{{"type": "object", "required": ["kind"],
+                "properties": {{"channel": {{"enum": {channels:?}}}, "kind": {{"const": "{kind}"}}}}}}"#
+        )
+    };
+    let (sent, lost) = (branch("sent", ["mail", "sms"]), branch("lost", ["road", "sea"]));
+    let project = crate::folder::folder(&[
+        (
+            "topology.yaml",
+            "topology: shop\nversion: 2\nschemas: { news: news.json }\ntopics: { news: { value: news } }\n",
+        ),
+        ("news.json", &format!(r#"{{"title": "News", "oneOf": [{sent}, {lost}]}}"#)),
+    ]);
+    binary::run(project.path(), &["generate"]).expect_code(0);
+    let types = std::fs::read_to_string(project.path().join("generated/events/src/json/news.rs")).expect("the types");
+    binary::assert_contains(&types, &["    Sent(", "    Lost("]);
+}

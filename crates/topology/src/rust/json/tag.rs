@@ -1,5 +1,6 @@
 //! Finds the tag of a union: a property that has other constant strings in each branch.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use schema::json::Json;
@@ -22,14 +23,15 @@ pub fn union_tag(definition: &Definition) -> Option<&Tag> {
     definition.tag.as_ref()
 }
 
-/// The name of the tag, and its values in each branch. The union's `discriminator` has the first choice.
+/// The name of the tag, and its values in each branch. The union's `discriminator` has the first choice, and then a
+/// required property. An optional one is a tag only if it is a constant, as it is for a Pydantic field with a default.
 pub(super) fn find<'a>(union: Node<'a>, branches: &[&'a Json]) -> Option<(&'a str, Vec<Vec<&'a str>>)> {
     let parts: Vec<Vec<Node<'a>>> =
         branches.iter().map(|branch| object::parts(union.child(branch))).collect::<Option<_>>()?;
     let discriminator = union.get("discriminator");
     let declared = discriminator.and_then(|it| it.get("propertyName")?.as_str());
     let properties = parts.first()?.iter().filter_map(|part| members(part.get("properties")?)).flatten();
-    declared.into_iter().chain(properties.map(|member| member.key.as_str())).find_map(|name| {
+    let candidates = declared.into_iter().chain(properties.map(|member| member.key.as_str())).filter_map(|name| {
         let mapping = discriminator.filter(|_| declared == Some(name)).and_then(|it| members(it.get("mapping")?));
         let of_branch = |(branch, parts): (&&'a Json, &Vec<Node<'a>>)| {
             let schemas: Vec<_> =
@@ -44,14 +46,23 @@ pub(super) fn find<'a>(union: Node<'a>, branches: &[&'a Json]) -> Option<(&'a st
         let values: Vec<Vec<&str>> = branches.iter().zip(&parts).map(of_branch).collect::<Option<_>>()?;
         let mut seen = BTreeSet::new();
         values.iter().flatten().all(|value| seen.insert(*value)).then_some((name, values))
-    })
+    });
+    let ranked = candidates.filter_map(|(name, values)| {
+        let is_required = parts.iter().all(|parts| parts.iter().any(|part| requires(part.get("required"), name)));
+        let merits = [declared == Some(name), is_required, values.iter().all(|values| values.len() == 1)];
+        merits.contains(&true).then_some((Reverse(merits), (name, values)))
+    });
+    ranked.min_by_key(|(merits, _)| *merits).map(|(_, tag)| tag)
+}
+
+fn requires(required: Option<&Json>, name: &str) -> bool {
+    required.and_then(Json::as_array).is_some_and(|names| names.iter().any(|it| it.as_str() == Some(name)))
 }
 
 /// The only property of a branch without a title, which is how Serde tags an enum by default.
 pub(super) fn external(branch: &Json) -> Option<&str> {
     let [only] = members(branch.get("properties")?)? else { return None };
-    let is_required = branch.get("required")?.as_array()?.iter().any(|name| name.as_str() == Some(&only.key));
-    (is_required && branch.get("title").is_none()).then_some(&only.key)
+    (requires(branch.get("required"), &only.key) && branch.get("title").is_none()).then_some(&only.key)
 }
 
 /// The strings that a schema allows, if it lists them.
