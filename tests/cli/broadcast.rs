@@ -47,6 +47,25 @@ fn lint_refuses_the_keys_that_need_a_group_or_a_named_type() {
 }
 
 #[test]
+fn among_several_headers_only_a_type_header_makes_a_record_unknown() {
+    for (second, expected) in [("ce_type", 0), ("origin", 1)] {
+        let folder = project::manifest(&format!(
+            "topology: shop\nversion: 2\nschemas: {{ sale: sale.json }}\n\
+             topics: {{ sales: {{ value: sale, framing: none, headers: {{ revision: {{ sale: a }}, {second}: {{ sale: b }} }} }} }}\n\
+             consumers: {{ log: {{ topics: [sales], unknown_types: ignore }} }}\n"
+        ));
+        crate::folder::write(folder.path(), "sale.json", r#"{"title": "Sale", "type": "object"}"#);
+        let outcome = binary::run(folder.path(), &["generate"]).expect_code(expected);
+        if expected == 0 {
+            let code = std::fs::read_to_string(folder.path().join("generated/log/src/lib.rs")).expect("the crate");
+            assert!(code.contains("\"ce_type\"") && !code.contains("\"revision\""), "{code}");
+        } else {
+            assert_contains(&outcome.stderr, &["service::unnamed-types"]);
+        }
+    }
+}
+
+#[test]
 fn a_broadcast_consumer_has_no_group_in_lint_acls_exports_and_costs() {
     let [shared, broadcast] = ["broadcast: false", "broadcast: true, kubernetes: { autoscaling: true }"].map(manifest);
     let (shared, root) = (shared.path(), broadcast.path());

@@ -38,8 +38,13 @@ impl Topology {
         if !schemas.is_empty() && !topic.is_unframed(Side::Value) && has_named_types {
             return Some(TypeSource::SchemaId);
         }
-        let by_schema = topic.headers.iter().find(|header| matches!(header.value, HeaderValue::BySchema(_)));
-        self.type_header(topic).or(by_schema.map(|header| header.name.value.as_str())).map(TypeSource::Header)
+        let by_schema = topic.headers.iter().filter(|header| matches!(header.value, HeaderValue::BySchema(_)));
+        let mut names: Vec<&str> = by_schema.map(|header| header.name.value.as_str()).collect();
+        // Another value of a header such as `version` or `ce_dataschema` does not mean another type.
+        if names.len() > 1 {
+            names.retain(|name| name.to_ascii_lowercase().contains("type"));
+        }
+        names.first().filter(|_| names.len() == 1).map(|name| TypeSource::Header(name))
     }
 
     /// The headers of a value with this schema, or without one. The [type header](Self::type_header) comes first.

@@ -216,7 +216,8 @@ fn unnamed_types(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic>
             .note("Without a name, a record of another type looks like a corrupt record of a declared type.")
             .help(
                 "give the topic the `subject_name_strategy` of its producers, `record` or `topic_record`, or declare \
-                 its type header as `headers: { NAME: { SCHEMA: VALUE } }`; otherwise remove `unknown_types`",
+                 its type header as `headers: { NAME: { SCHEMA: VALUE } }`, and among several such headers only that \
+                 one with `type` in its name; otherwise remove `unknown_types`",
             )
     })
 }
