@@ -243,6 +243,12 @@ impl CargoOutput {
             let last = self.stderr.len().saturating_sub(30);
             terminal.report(&self.stderr[last..].join("\n"));
         }
+        if let Some(finding) = codegen::internal::locate::unresolved_dependency(topology, &self.stderr)
+            .filter(|_| self.compiler.is_empty())
+        {
+            terminal.findings(&project.sources, &[finding]);
+            return Failure::findings("a dependency in the manifest does not resolve");
+        }
         if let Some(failure) = non_packages(&project.root).filter(|_| self.compiler.is_empty()) {
             return failure;
         }

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use codegen::internal::languages::layout;
 use codegen::internal::lock;
-use codegen::internal::project::workspace::with_exclusions;
+use codegen::internal::project::workspace::{with_exclusions, with_overflow_checks};
 use codegen::internal::project::{PYPROJECT, PYTHON_INSTALLER};
 use codegen::{File, Ownership};
 use topology::internal::ir::{Language, Topology};
@@ -145,19 +145,19 @@ pub(crate) fn omit_written(root: &Path, topology: &Topology, files: &mut Vec<Fil
     Ok(())
 }
 
-/// The project's `Cargo.toml` with the exclusions that the manifest needs; `None` if it needs no change.
+/// The project's `Cargo.toml` with the exclusions and profiles that the manifest needs; `None` if it needs no change.
 pub(crate) fn workspace(root: &Path, topology: &Topology, removed: &[String]) -> Result<Option<File>, Failure> {
     let added = layout::non_rust_folders(topology);
-    if added.is_empty() && removed.is_empty() {
+    if added.is_empty() && removed.is_empty() && topology.processors().next().is_none() {
         return Ok(None);
     }
     disk::check_paths(Files::of(root), [WORKSPACE])?;
     let Some(old) = disk::read(&root.join(WORKSPACE))? else { return Ok(None) };
-    let new = with_exclusions(&old, &added, removed);
+    let new = with_overflow_checks(&with_exclusions(&old, &added, removed), topology);
     Ok((new != old).then(|| File::generated(WORKSPACE, new)))
 }
 
-/// Brings the exclusions of the Cargo workspace up to date.
+/// Brings the Cargo workspace up to date.
 pub(crate) fn update_workspace(
     root: &Path,
     topology: &Topology,

@@ -72,8 +72,8 @@ pub use contract::{Contract, Event, ReadError, Reference, SchemaFormat};
 pub use cursor::Cursor;
 pub use error::{DecimalTooLongError, DecodeError, ParseSymbolError};
 pub use logical::{
-    AnyDecimal, Date, Decimal, Duration, LocalTimestampMicros, LocalTimestampMillis, LocalTimestampNanos, Rounding,
-    TimeMicros, TimeMillis, TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
+    AnyDecimal, Date, Decimal, DecimalScaleError, Duration, LocalTimestampMicros, LocalTimestampMillis,
+    LocalTimestampNanos, Rounding, TimeMicros, TimeMillis, TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
 };
 pub use same::Same;
 pub use view::{Viewable, view};

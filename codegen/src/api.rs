@@ -57,6 +57,7 @@ pub fn package_changes(new: &Topology, old: &Topology) -> PackageChanges {
 
 fn contents(topology: &Topology) -> BTreeMap<Ecosystem, PackageContent> {
     let generated = crate::internal::generate(topology, &Options { vendored: Vec::new() });
+    let topology = &*topology.without_inferred_types();
     // Only the services of a description depend on the language.
     let description = Description::new(topology, Language::Python);
     let names = definitions::names(topology, &description);

@@ -33,6 +33,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
 
 /// The package of one language, even if no service uses it, and the stubs of its services.
 pub fn files_in(topology: &Topology, language: Language) -> Vec<File> {
+    let topology = &*topology.without_inferred_types();
     let description = Description::new(topology, language);
     let type_names = description.type_names(topology);
     match language {

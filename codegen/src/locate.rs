@@ -10,6 +10,7 @@
 
 mod align;
 mod rustc;
+mod unresolved;
 mod advice;
 
 use std::ops::Range;
@@ -24,6 +25,7 @@ use topology::source::Location;
 use crate::internal::services::expressions::{self, Site};
 use crate::internal::services::names::{Names, StageNames};
 use rustc::{Envelope, Message, RustcSpan};
+pub use unresolved::unresolved_dependency;
 
 /// The code of diagnostics that come from rustc.
 pub const CODE: &str = "expression::rejected";

@@ -21,12 +21,8 @@ schemas:
   euro-bid:       { file: nexmark.avdl, type: nexmark.EuroBid }
   price:          { file: nexmark.avdl, type: nexmark.Price }
   local-item:     { file: nexmark.avdl, type: nexmark.LocalItem }
-  offer:          { file: nexmark.avdl, type: nexmark.Offer }
   average:        { file: nexmark.avdl, type: nexmark.Average }
-  prices:         { file: nexmark.avdl, type: nexmark.Prices }
   hot-item:       { file: nexmark.avdl, type: nexmark.HotItem }
-  window-bid:     { file: nexmark.avdl, type: nexmark.WindowBid }
-  activity:       { file: nexmark.avdl, type: nexmark.Activity }
   new-seller:     { file: nexmark.avdl, type: nexmark.NewSeller }
   auction-bid:    { file: nexmark.avdl, type: nexmark.AuctionBid }
   session:        { file: nexmark.avdl, type: nexmark.Session }
@@ -115,10 +111,9 @@ processors:
         from: auctions
         join: bids
         within: { before: 0s, after: 1d }
-        into: offer
         map: { auction: id, seller: seller, category: category, price: other.price, date_time: other.date_time, expires: expires }
       valid:       &valid { from: offers, filter: date_time <= expires }
-      winners:     &winners { from: valid, into: offer, aggregate: "max_by(event, (price, std::cmp::Reverse(date_time)))" }
+      winners:     &winners { from: valid, aggregate: "max_by(event, (price, std::cmp::Reverse(date_time)))" }
       by-category: { from: winners, key_by: category, into: long }
       averages:    { from: by-category, into: average, aggregate: { id: key, price: avg(price) } }
       out:         { from: averages, sink: q4 }
@@ -145,7 +140,7 @@ processors:
       valid:     *valid
       winners:   *winners
       by-seller: { from: winners, key_by: seller, into: long }
-      latest:    { from: by-seller, into: prices, aggregate: { prices: "max_by(price, date_time, limit = 10)" } }
+      latest:    { from: by-seller, aggregate: { prices: "max_by(price, date_time, limit = 10)" } }
       averages:
         from: latest
         into: average
@@ -159,7 +154,6 @@ processors:
       highest:
         from: bids
         window: { tumbling: 10s, grace: 4s, emit: final }
-        into: window-bid
         aggregate: { start: window.start, bid: "max_by(event, (price, date_time))" }
       by-window: { from: highest, key_by: start.0, into: long }
       overall:   { from: by-window, into: bid, aggregate: "max_by(bid, (bid.price, bid.date_time))" }
@@ -174,7 +168,6 @@ processors:
       activity:
         cogroup: [persons, sellers]
         window: { tumbling: 10s, grace: 4s, emit: final }
-        into: activity
         aggregate: { start: window.start, name: persons.last(name), auctions: sellers.count() }
       both:     { from: activity, filter: name.is_some() && auctions > 0 }
       new:      { from: both, into: new-seller, map: { id: key, name: name.as_deref().unwrap_or_default(), start: start } }

@@ -13,7 +13,6 @@ defaults:
   topics: { partitions: 3, replication_factor: 1, cleanup: compact }
 
 schemas:
-  sale: schemas/sale.json
   total: schemas/total.json
 
 topics:
@@ -50,9 +49,9 @@ processors:
       orders:     { table: db.public.orders }
       customers:  { table: db.public.customers }
       paid:       { from: orders, filter: status == "paid" }
-      sales:      { from: paid, join: customers, on: customer_id, into: sale, map: { country: other.country, amount: amount } }
+      sales:      { from: paid, join: customers, on: customer_id, map: { country: other.country, amount: amount } }
       by-country: { from: sales, key_by: country }
-      totals:     { from: by-country, into: total, aggregate: { orders: count(), amount: sum(amount) } }
+      totals:     { from: by-country, aggregate: { orders: count(), amount: sum(amount) } }
       out:        { from: totals, sink: totals }
     tests:
       totals follow updates and deletions:

@@ -58,16 +58,11 @@ processors:
     doc: Turns paid orders into payments.
     flow:
       orders: { source: orders }
-      paid:   { from: orders, filter: "status == Status::Paid && amount > 0.0" }
+      paid:   { from: orders, filter: "status == Status::Paid && amount > 0" }
       payment:
         from: paid
-        into: payment
-        map:
-          order_id: id
-          customer: customer
-          region: region
-          amount: "(amount * 100.0).round() / 100.0"
-          paid_at: created_at
+        carry: [customer, region, amount]
+        map: { order_id: id, paid_at: created_at }
       out:    { from: payment, sink: payments }
   report:
     doc: Sums payments and counts the words in order notes.
@@ -80,14 +75,13 @@ processors:
       minutes:
         from: by-region
         window: { tumbling: 1m, grace: 5s, emit: final }
-        into: revenue
         aggregate: { region: key, minute: window.start, total: sum(amount), payments: count() }
       revenue:   { from: minutes, sink: revenue-per-minute }
 
       orders:    { source: orders }
-      words:     { from: orders, flat_map: "note.iter().flat_map(|note| note.split_whitespace())", into: string }
+      words:     { from: orders, flat_map: "note.iter().flat_map(|note| note.split_whitespace())" }
       by-word:   { from: words, key_by: "event.to_lowercase()" }
-      counts:    { from: by-word, aggregate: count(), into: long }
+      counts:    { from: by-word, aggregate: count() }
       count:     { from: counts, sink: note-words }
     tests:
       a minute is emitted when its window closes:

@@ -1,5 +1,6 @@
 //! Checks the documentation against the binary.
 
+mod cookbook;
 mod examples;
 mod languages;
 pub(crate) mod manual;

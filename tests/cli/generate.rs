@@ -21,11 +21,11 @@ fn a_second_run_writes_nothing() {
 fn check_prints_the_differences_and_writes_nothing() {
     let shop = project::shop("it-check");
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
-    edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 1.0");
+    edit(&shop.join("topology.yaml"), "amount > 0", "amount > 1");
     fs::copy(shop.join("generated/revenue/src/flow.rs"), shop.join("generated/left_over.rs"))
         .expect("the directory is writable");
     let outcome = binary::run(&shop, &["generate", "--check"]).expect_code(1);
-    assert_contains(&outcome.stdout, &["generated/revenue/src/flow.rs", "amount > 1.0", "generated/left_over.rs"]);
+    assert_contains(&outcome.stdout, &["generated/revenue/src/flow.rs", "amount > 1", "generated/left_over.rs"]);
     let has_line = |line: &str| outcome.stdout.lines().any(|found| found == line);
     assert!(has_line("extra: generated/left_over.rs"), "each file is on its own line: {}", outcome.transcript());
     assert!(shop.join("generated/left_over.rs").exists(), "--check writes nothing");
@@ -39,7 +39,7 @@ fn a_hand_written_handler_is_never_modified() {
     let shop = project::shop("it-handler");
     let handler = shop.join("services/billing/src/main.rs");
     fs::write(&handler, "// mine\n").expect("the file is writable");
-    edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 1.0");
+    edit(&shop.join("topology.yaml"), "amount > 0", "amount > 1");
     binary::run(&shop, &["generate"]).expect_code(0);
     assert_eq!(fs::read_to_string(&handler).expect("the file exists"), "// mine\n");
 }

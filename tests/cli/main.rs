@@ -17,6 +17,7 @@ mod docs;
 mod editor;
 mod estate;
 mod export;
+mod expressions;
 mod folder;
 mod formats;
 mod generate;

@@ -11,7 +11,10 @@ use crate::scenario::Scenario;
 
 /// Asserts that every order paid so far eventually has a payment. Returns the number of orders.
 pub(crate) fn assert_no_order_is_lost(scenario: &mut Scenario) -> usize {
-    let is_paid = |order: &&Value| order["status"] == "PAID" && order["amount"].as_f64() > Some(0.0);
+    // `apache-avro` gives the bytes of a decimal, and no amount is negative.
+    let has_amount =
+        |order: &Value| order["amount"].as_array().is_some_and(|bytes| bytes.iter().any(|byte| *byte != 0));
+    let is_paid = |order: &&Value| order["status"] == "PAID" && has_amount(order);
     let orders = poll::until("an order is paid", 90, || {
         let orders = values(scenario, "orders")?;
         if orders.iter().any(|order| is_paid(&order)) { Ok(orders) } else { Err(format!("{} orders", orders.len())) }

@@ -34,10 +34,10 @@ pub(crate) fn an_expression_that_rustc_rejects_is_shown_in_the_manifest(scenario
     let shop = scenario.shop();
     let before = status(&shop);
     let manifest = shop.join("topology.yaml");
-    edit(&manifest, "amount > 0.0", "amount.len() > 0");
+    edit(&manifest, "amount > 0", "amount.len() > 0");
     let outcome = scenario.run(&["up"]).expect_code(1);
     assert_contains(&outcome.stderr, &["topology.yaml", "len", "expression::rejected"]);
-    edit(&manifest, "amount.len() > 0", "amount > 0.0");
+    edit(&manifest, "amount.len() > 0", "amount > 0");
     scenario.run(&["generate"]).expect_code(0);
     let after = status(&shop);
     assert_eq!(pid_in(&before, "revenue"), pid_in(&after, "revenue"), "a failed build restarts no service");
@@ -49,7 +49,7 @@ pub(crate) fn a_second_up_restarts_only_changed_services(scenario: &mut Scenario
     // Build once without the edit, so that the edit is the only difference in the next build.
     scenario.run(&["up"]).expect_code(0);
     let before = status(&shop);
-    edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 0.01");
+    edit(&shop.join("topology.yaml"), "amount > 0", "amount > dec!(0.01)");
     let outcome = scenario.run(&["up"]).expect_code(0);
     let after = status(&shop);
     for name in ["billing", "board", "checkout", "report", "registry", "cluster"] {

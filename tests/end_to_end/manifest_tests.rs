@@ -16,7 +16,7 @@ doc: Turns paid orders into payments.
       what is no order is given up:
         given:
           - { in: orders, key: o1, value: null }
-          - { in: orders, key: o2, value: { id: o2, customer: ada, region: EU, status: PAID, amount: 1.005, created_at: 0 } }
+          - { in: orders, key: o2, value: { id: o2, customer: ada, region: EU, status: PAID, amount: 1.05, created_at: 0 } }
         expect: { payments: [{ key: o2, value: { customer: ada } }] }
         dead_letters: [{ in: orders, key: o1, error: it is null }]
       orders are counted by two fields, and a late one is given up:
@@ -37,7 +37,7 @@ doc: Turns paid orders into payments.
 /// Stages with a key schema, and a window that dead-letters late records.
 const HABITS: &str = "\
 out:    { from: payment, sink: payments }
-      buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100.0 } }
+      buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100 } }
       habits: { from: buyers, window: { tumbling: 1m, late: dead_letter }, aggregate: count(), into: long }
       habits-out: { from: habits, sink: habits }
 ";
@@ -58,11 +58,11 @@ const PRODUCTS: &str = "\
 orders:    { source: orders }
       rows:      { table: payments }
       payers:    { from: rows, key_by: customer }
-      told:      { from: payers, peek: 'tracing::info!(key, amount, \"a customer pays\")' }
+      told:      { from: payers, peek: 'tracing::info!(key, %amount, \"a customer pays\")' }
       products:
         from: payers
         into: long
-        aggregate: \"fold(before.unwrap_or(1) * amount as i64, remove = before / amount as i64)\"
+        aggregate: \"fold(before.unwrap_or(1) * amount.to_f64() as i64, remove = before / amount.to_f64() as i64)\"
       products-out: { from: products, sink: products }
 ";
 

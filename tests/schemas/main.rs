@@ -2,6 +2,7 @@
 //!
 //! * `avro` and `idl` compare with Apache Avro's Java libraries.
 //! * `json_schema` and `protobuf` compare with Apicurio Registry (`apicurio`), Python's `jsonschema` and `protoc`.
+//! * `decimals` compares the arithmetic of the codec with the crate `bigdecimal`.
 //! * `hostile` runs the parsers on hostile input.
 //! * `oracle` runs the programs that wrap those libraries, and `random` is a portable random number generator.
 //!
@@ -9,6 +10,7 @@
 
 mod apicurio;
 mod avro;
+mod decimals;
 mod hostile;
 mod idl;
 mod json_schema;

@@ -21,6 +21,8 @@ pub(crate) enum SchemaCommand {
     Diff(SchemaDiffArgs),
     /// Fetch or refresh the schemas of external topics and subjects from a registry
     Pull(SchemaPullArgs),
+    /// Write the missing schema files of a flow's output, as a first draft
+    Draft,
     /// Format schema files; only whitespace changes
     Fmt(SchemaFmtArgs),
     /// Print the canonical form of a schema, as a registry stores it

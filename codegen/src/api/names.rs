@@ -18,8 +18,9 @@ impl Names {
         let scope = ecosystem.name().to_lowercase();
         let entries = lock::names(text).into_iter().filter(|(entry, _)| entry.starts_with(&scope));
         let owners = entries.filter_map(|(entry, owner)| {
-            let (declared, _file) = owner.split_once(" in ")?;
-            Some((entry, declared.to_owned()))
+            let (declared, file) = owner.split_once(" in ")?;
+            // The other types are inferred or built in.
+            (!file.starts_with('/')).then(|| (entry, declared.to_owned()))
         });
         Self(owners.collect_map())
     }

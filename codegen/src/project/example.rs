@@ -84,6 +84,12 @@ impl<'a> Examples<'a> {
                 .names
                 .reexported_type(*instant)
                 .map_or_else(|| quote!(Default::default()), |name| quote!(events::#name::now())),
+            // With this precision, every `u32` fits.
+            RustType::Logical(decimal @ Logical::Decimal { precision: 10.., .. })
+                if let Some(name) = self.names.reexported_type(*decimal) =>
+            {
+                quote!(events::#name::from_unscaled(i128::from(number)))
+            }
             RustType::Logical(_) => quote!(Default::default()),
             RustType::Boxed(inner) => {
                 let inner = self.value(inner, name, depth + 1)?;

@@ -60,6 +60,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let profile = if is_vendored(topology) { VENDORED_PROFILE } else { "" };
     // Cargo rejects a workspace with a member pattern that matches no package.
     let workspace = super::workspace::with_exclusions(WORKSPACE, &non_rust_folders(topology), &[]) + profile;
+    let workspace = super::workspace::with_overflow_checks(&workspace, topology);
     files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", workspace)));
     for (service, crates) in topology.generated_services().zip(&crates) {
         let (mut dependencies, main) = match &service.kind {
@@ -161,7 +162,13 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, service: &Service, consum
         let method = names.handler(*topic);
         let key = names.topic_key(*topic);
         let value = names.topic_value(*topic);
-        let log = quote!(tracing::info!(offset = message.offset, "{:?}", message.value););
+        let schemas = names.topology.schemas_of(names.topology[*topic].value.value);
+        // A type of the application may not implement `Debug`.
+        let log = if names.topology.rust_types().is_some_and(|own| schemas.iter().any(|id| own.contains_key(id))) {
+            quote!(tracing::info!(offset = message.offset, "received a record");)
+        } else {
+            quote!(tracing::info!(offset = message.offset, "{:?}", message.value);)
+        };
         let (parameter, log) = match consumer.batch {
             None => (quote!(message: Message<#key, #value>), log),
             Some(_) => (quote!(messages: Vec<Message<#key, #value>>), quote!(for message in messages { #log })),

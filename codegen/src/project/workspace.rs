@@ -1,9 +1,64 @@
-//! Maintains `workspace.exclude` in the project's `Cargo.toml`.
+//! Maintains the parts of the project's `Cargo.toml` that depend on the manifest.
 //!
-//! Cargo expects a Rust package in every directory that a member pattern matches, and the packages and services of
-//! other languages are in such directories.
+//! * `workspace.exclude`: Cargo expects a Rust package in every directory that a member pattern matches, and the packages
+//!   and services of other languages are in such directories.
+//! * The overflow checks of processors: Cargo reads profiles only from the workspace.
 
-use toml_edit::{Array, DocumentMut, Item, Value};
+use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, Value};
+use topology::internal::ir::Topology;
+
+use crate::internal::crates::{library_crates, package_prefix};
+
+const OVERFLOW_CHECKS: &str = "overflow-checks";
+
+const OVERFLOW_COMMENT: &str = "\n# In a flow, an integer overflow fails its record instead of wrapping around. `topology generate` lists the flows.\n";
+
+/// Enables overflow checks for the library of each processor in release builds, and forgets the libraries that are gone.
+/// The user's own choice of `overflow-checks` is preserved, and so is a file that cannot be parsed.
+pub fn with_overflow_checks(cargo_toml: &str, topology: &Topology) -> String {
+    let libraries = topology.rust_libraries().zip(library_crates(topology));
+    let (flows, others): (Vec<_>, Vec<_>) = libraries.partition(|(service, _)| service.processor().is_some());
+    let prefix = format!("{}-", package_prefix(topology));
+    let is_gone =
+        |name: &str| name.starts_with(&prefix) && flows.iter().chain(&others).all(|(_, it)| it.library != name);
+    let flows: Vec<&str> = flows.iter().map(|(_, crates)| crates.library.as_str()).collect();
+    checked(cargo_toml, &flows, &is_gone).unwrap_or_else(|| cargo_toml.to_owned())
+}
+
+fn checked(cargo_toml: &str, flows: &[&str], is_gone: &dyn Fn(&str) -> bool) -> Option<String> {
+    let mut document: DocumentMut = cargo_toml.parse().ok()?;
+    document.get("workspace")?;
+    let release = child(child(document.as_table_mut(), "profile")?, "release")?;
+    let has_own_choice = release.contains_key(OVERFLOW_CHECKS);
+    let packages = release.entry("package").or_insert_with(|| {
+        let mut table = Table::new();
+        table.decor_mut().set_prefix(OVERFLOW_COMMENT);
+        table.into()
+    });
+    let packages = packages.as_table_like_mut()?;
+    let is_ours = |it: &Item| it.as_inline_table().is_some_and(|it| it.len() == 1 && it.contains_key(OVERFLOW_CHECKS));
+    let gone = packages.iter().filter(|(name, settings)| is_gone(name) && is_ours(settings));
+    let gone: Vec<String> = gone.map(|(name, _)| name.to_owned()).collect();
+    let mut is_changed = false;
+    for name in gone {
+        is_changed |= packages.remove(&name).is_some();
+    }
+    for flow in flows.iter().filter(|_| !has_own_choice) {
+        let settings = packages.entry(flow).or_insert(Item::Value(InlineTable::new().into())).as_table_like_mut()?;
+        if !settings.contains_key(OVERFLOW_CHECKS) {
+            settings.insert(OVERFLOW_CHECKS, toml_edit::value(true));
+            is_changed = true;
+        }
+    }
+    is_changed.then(|| document.to_string())
+}
+
+/// The table with this key. A new one gets no header of its own.
+fn child<'t>(parent: &'t mut dyn TableLike, key: &str) -> Option<&'t mut dyn TableLike> {
+    let mut table = Table::new();
+    table.set_implicit(true);
+    parent.entry(key).or_insert(table.into()).as_table_like_mut()
+}
 
 /// Excludes the `added` directories that a member pattern matches, and no longer excludes the `removed` ones. Everything
 /// else is preserved. A file that cannot be parsed is returned unchanged, so that cargo reports the error.
@@ -36,7 +91,27 @@ fn normalized(path: &Value) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::with_exclusions;
+    use super::{checked, with_exclusions};
+
+    #[test]
+    fn overflow_checks_follow_the_flows_and_respect_the_users_choice() {
+        let is_gone = |name: &str| name == "shop-old";
+        let old = "[workspace]\n\n[profile.dev]\ndebug = 1 # mine\n";
+        let new = checked(old, &["shop-old"], &|_| false).unwrap();
+        assert!(new.starts_with(old), "{new}");
+        assert!(new.ends_with("\n[profile.release.package]\nshop-old = { overflow-checks = true }\n"), "{new}");
+        assert_eq!(checked(&new, &["shop-old"], &|_| false), None);
+        assert_eq!(checked(&new, &["shop-new"], &is_gone), Some(new.replace("shop-old", "shop-new")));
+        let tuned =
+            checked("[workspace]\n[profile.release.package.shop-new]\nopt-level = 2\n", &["shop-new"], &is_gone);
+        assert!(tuned.unwrap().ends_with("opt-level = 2\noverflow-checks = true\n"));
+        for own in
+            ["profile.release.overflow-checks = true", "profile.release.package.shop-new.overflow-checks = false"]
+        {
+            assert_eq!(checked(&format!("{own}\n[workspace]\n"), &["shop-new"], &is_gone), None);
+        }
+        assert_eq!(checked(old, &[], &is_gone), None);
+    }
 
     #[test]
     fn changes_only_the_exclusions_that_cargo_needs() {

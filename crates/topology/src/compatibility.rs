@@ -104,7 +104,15 @@ pub fn findings(report: &Report, texts: Texts<'_>, audience: &Audience) -> Vec<D
     let mut findings = Vec::new();
     for (failures, severity) in [(&report.failures, Severity::Error), (&report.warnings, Severity::Warning)] {
         for group in grouped(failures) {
-            findings.push(group.finding(severity, report, texts, audience));
+            let mut finding = group.finding(severity, report, texts, audience);
+            if let Some(help) = finding.help.as_mut().filter(|_| severity == Severity::Error && audience.is_one_flow())
+            {
+                help.push_str(
+                    "; or, also for an inferred type, rename the stage that writes this repartition topic, and deploy \
+                     with `topology migrate`",
+                );
+            }
+            findings.push(finding);
         }
     }
     findings

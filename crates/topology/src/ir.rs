@@ -226,6 +226,8 @@ pub struct Topology {
     /// Set if topics were omitted because of errors: a copy of this topology that keeps those topics, with `bytes` for
     /// each broken key or value type. Their other values can then still be compared with an earlier revision.
     pub(crate) with_untyped_topics: Option<Arc<Topology>>,
+    /// Set if types were inferred: a copy of this topology with a placeholder for each of them.
+    pub(crate) before_inference: Option<Arc<Topology>>,
     /// The index of the selected environment. Its overrides have been applied to the topics and services.
     pub(crate) selected: Option<usize>,
     /// This topology before the selected environment's [`Namespace`] was applied; `None` if none was applied.

@@ -113,8 +113,10 @@ pub(crate) fn resolve(
         let plan = inference::plan(&topology, &outputs);
         (*project.sources, *findings) = start;
         plan.findings.iter().for_each(|finding| findings.push(finding.clone()));
+        let before_inference = (!plan.schemas.is_empty()).then(|| Arc::new(topology));
         outputs = Outputs::planned(plan);
-        topology = resolve_with((tree, included), (&outputs, None), project, findings)?;
+        topology =
+            Topology { before_inference, ..resolve_with((tree, included), (&outputs, None), project, findings)? };
     }
     if !topology.damage.omitted_topics.is_empty() {
         // Resolve again with `bytes` for the broken types, to fill `with_untyped_topics`. The sources and findings of
@@ -235,6 +237,7 @@ fn resolve_with(
         as_declared: None,
         damage: Arc::default(),
         with_untyped_topics: None,
+        before_inference: None,
         name_lock: Arc::default(),
     };
     Some(finish(topology, (tree, included, &roots), (project.sources, outputs), findings))

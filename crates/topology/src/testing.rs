@@ -79,9 +79,20 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
     Ok(text.as_bytes().to_vec())
 }
 
-/// Loads a manifest that may name the schema files of the tests.
+/// Loads the example project.
+pub(crate) fn load_shop() -> Loaded {
+    load("topology.yaml", SHOP, &schema_file)
+}
+
+/// Loads a manifest that may name the schema files of the tests. The shop's amounts are of the type `double` here, so
+/// that the tests have floating-point fields.
 pub(crate) fn load_manifest(text: impl Into<Vec<u8>>) -> Loaded {
-    load("topology.yaml", text, &schema_file)
+    const MONEY: &str = r#"{"type": "bytes", "logicalType": "decimal", "precision": 12, "scale": 2}"#;
+    let read = |path: &str| match schema_file(path)? {
+        text if path.starts_with("schemas/") => Ok(String::from_utf8_lossy(&text).replace(MONEY, "\"double\"").into()),
+        text => Ok(text),
+    };
+    load("topology.yaml", text, &read)
 }
 
 /// Loads a manifest after prepending the `topology` and `version` lines.

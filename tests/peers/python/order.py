@@ -4,6 +4,7 @@ import json
 import os
 import sys
 import time
+from decimal import Decimal
 
 from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
@@ -19,8 +20,8 @@ order = {
     "customer": "python",
     "region": "EU",
     "status": "PAID",
-    "amount": 12.5,
-    "lines": [{"sku": "s-1", "quantity": 2, "price": 6.25}],
+    "amount": Decimal("12.50"),
+    "lines": [{"sku": "s-1", "quantity": 2, "price": Decimal("6.25")}],
     "note": "from another client",
     "created_at": int(time.time() * 1000),
 }

@@ -2,7 +2,7 @@
 
 use apache_avro::reader::datum::GenericDatumReader;
 use apache_avro::writer::datum::GenericDatumWriter;
-use apache_avro::{Schema, from_value, to_value};
+use apache_avro::{Decimal, Schema, from_value, to_value};
 use codec::Record;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ pub(crate) struct Order {
     customer: String,
     region: Region,
     status: Status,
-    amount: f64,
+    amount: Decimal,
     lines: Vec<Line>,
     note: Option<String>,
     created_at: i64,
@@ -23,7 +23,7 @@ pub(crate) struct Order {
 struct Line {
     sku: String,
     quantity: i32,
-    price: f64,
+    price: Decimal,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Generates realistic orders.
 
-use shop_events::{Line, Order, Region, Status, TimestampMillis};
+use shop_events::{Decimal, Line, Order, Region, Status, TimestampMillis};
 
 pub(crate) const ORDERS: u32 = 512;
 
@@ -25,7 +25,7 @@ fn order(number: u32) -> Order {
         customer: format!("customer-{}", mixed % 100_000),
         region: [Region::Eu, Region::Us, Region::Apac][pick(3) as usize],
         status: [Status::New, Status::Paid, Status::Cancelled][pick(7) as usize % 3],
-        amount: lines.iter().map(|line| f64::from(line.quantity) * line.price).sum(),
+        amount: lines.iter().map(|line| line.price * line.quantity).sum(),
         note: NOTES.get(pick(9) as usize).map(|note| (*note).to_owned()),
         created_at: TimestampMillis(1_790_000_000_000 + i64::from(mixed)),
         lines,
@@ -37,6 +37,6 @@ fn line(mixed: u32, position: u32) -> Line {
     Line {
         sku: format!("SKU-{article:05}"),
         quantity: i32::try_from(1 + article % 4).unwrap_or(1),
-        price: f64::from(article % 20_000) / 100.0,
+        price: Decimal::from_unscaled((article % 20_000).into()),
     }
 }

@@ -82,7 +82,7 @@ fn consume() {
     while count < *COUNT {
         let Some(Ok(message)) = consumer.poll(Duration::from_millis(100)) else { continue };
         let payment: Payment = decode(&message);
-        if payment.amount > 0.0 {
+        if payment.amount.unscaled() > 0 {
             count += 1;
         }
         meter.get_or_insert_with(|| Meter::begin(std::process::id()));

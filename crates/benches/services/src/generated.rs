@@ -86,7 +86,7 @@ impl Counting {
 
 impl Billing for Counting {
     async fn payments(&self, message: Message<String, Payment>, _: &Context) -> Result<(), HandlerError> {
-        if message.value.amount > 0.0 {
+        if message.value.amount.unscaled() > 0 {
             self.add(1);
         }
         Ok(())
@@ -100,7 +100,7 @@ impl BatchHandler<Utf8, Avro<Payment>> for Counting {
         _: &Context,
         _: &mut Output,
     ) -> Result<(), HandlerError> {
-        let paid = messages.iter().filter(|message| message.value.amount > 0.0).count();
+        let paid = messages.iter().filter(|message| message.value.amount.unscaled() > 0).count();
         self.add(u32::try_from(paid).expect("a batch has at most 1024 records"));
         Ok(())
     }

@@ -66,8 +66,8 @@ fn print_phases(child: &mut Child) {
 fn edit(shop: &Path) {
     let manifest = shop.join("topology.yaml");
     let text = fs::read_to_string(&manifest).expect("the shop has a manifest");
-    for amount in ["1.0", "2.0", "3.0"] {
-        write(&manifest, &text.replace("amount > 0.0", &format!("amount > {amount}")));
+    for amount in ["1", "2", "3"] {
+        write(&manifest, &text.replace("amount > 0", &format!("amount > {amount}")));
         let started = Instant::now();
         process::run(&mut up_command(shop));
         println!("  from a saved edit to the service running again: {:.1} s", started.elapsed().as_secs_f64());

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{Operation, Pattern, Resource, Right, needs};
-use crate::testing::{SHOP, findings, load_manifest, load_section, section_findings};
+use crate::testing::{findings, load_section, load_shop, section_findings};
 
 /// Formats the needed ACLs of a manifest, one per line, with the source text that causes each.
 fn format_acls(loaded: &crate::internal::load::Loaded) -> String {
@@ -18,7 +18,7 @@ fn format_acls(loaded: &crate::internal::load::Loaded) -> String {
 
 #[test]
 fn derives_the_acls_of_the_shop() {
-    insta::assert_snapshot!(format_acls(&load_manifest(SHOP)));
+    insta::assert_snapshot!(format_acls(&load_shop()));
 }
 
 #[test]

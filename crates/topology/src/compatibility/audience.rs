@@ -16,6 +16,11 @@ pub struct Audience {
 }
 
 impl Audience {
+    /// Whether the subject is that of a repartition topic, which only its own flow writes and reads.
+    pub(super) fn is_one_flow(&self) -> bool {
+        self.subject.contains("-repartition-") && self.writers.len() == 1 && self.writers == self.readers
+    }
+
     /// The suffix " of SUBJECT" for a message; empty if two files are compared.
     pub(super) fn of_subject(&self) -> String {
         if self.subject.is_empty() { String::new() } else { format!(" of {}", self.subject) }

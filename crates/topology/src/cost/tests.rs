@@ -2,7 +2,7 @@
 
 use super::load::{Assumption, Kept};
 use super::*;
-use crate::testing::{SHOP, load_manifest, load_section, render};
+use crate::testing::{load_section, load_shop, render};
 
 fn load_of(section: &str) -> Load {
     let loaded = load_section(section);
@@ -119,7 +119,7 @@ fn internet_egress_has_tiered_prices() {
 
 #[test]
 fn topics_and_services_together_cost_the_total() {
-    let load = load_manifest(SHOP).topology.unwrap().cost_load();
+    let load = load_shop().topology.unwrap().cost_load();
     for provider in Provider::ALL {
         let estimate = estimate(provider, &load, &Prices::published(), None).unwrap();
         let services = estimate.lines.iter().filter(|line| line.share == Share::Services);

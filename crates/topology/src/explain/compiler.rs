@@ -8,15 +8,16 @@ use super::Rule;
 use crate::diagnostic::Severity;
 use crate::internal::ir;
 
-/// An example manifest with this filter expression.
+/// An example manifest with this filter expression, and with further keys of its processor.
 macro_rules! filter {
-    ($expression:literal) => {
+    ($expression:literal $(, $keys:literal)?) => {
         concat!(
             "schemas: { order: schemas/order.avsc }\n",
             "topics: { orders: { key: string, value: order }, large: { key: string, value: order } }\n",
             "producers: { checkout: { topics: [orders] } }\n",
             "processors:\n",
             "  pick:\n",
+            $($keys,)?
             "    flow:\n",
             "      orders: { source: orders }\n",
             "      picked: { from: orders, filter: '",
@@ -88,6 +89,14 @@ pub(super) const RULES: &[Rule] = &[
               built.",
         example: filter!("customer.size() > 20"),
         fix: filter!("customer.len() > 20"),
+    },
+    Rule {
+        code: "package::unresolved",
+        severity: Severity::Error,
+        summary: "An entry of `dependencies` that Cargo cannot resolve.",
+        why: "Cargo looks for the crate, its version and its features when the project is built.",
+        example: filter!("true", "    dependencies: { regex: '99' }\n"),
+        fix: filter!("true", "    dependencies: { regex: '1' }\n"),
     },
     Rule {
         code: "service::command-not-found",

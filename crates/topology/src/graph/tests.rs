@@ -2,7 +2,7 @@
 
 use super::{Entry, Graph, Mark, data_flow, flow, graph, impact, lineage, system};
 use crate::internal::ir::Topology;
-use crate::testing::{SHOP, chapters, load_manifest, load_section};
+use crate::testing::{chapters, load_section, load_shop};
 
 /// The node names of a diagram. Highlighted nodes have a prefix.
 fn names(graph: &Graph) -> String {
@@ -29,13 +29,13 @@ fn topic_lineage(topology: &Topology, name: &str) -> Graph {
 
 #[test]
 fn draws_the_shop_in_mermaid() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     insta::assert_snapshot!(graph(&topology, &topology.environments[0]).mermaid());
 }
 
 #[test]
 fn draws_the_shop_in_dot() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     insta::assert_snapshot!(graph(&topology, &topology.environments[2]).dot());
 }
 
@@ -100,13 +100,13 @@ consumers: { board: { topics: [counts] } }
 
 #[test]
 fn draws_the_shop_in_svg() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     insta::assert_snapshot!(graph(&topology, &topology.environments[0]).svg());
 }
 
 #[test]
 fn a_node_is_not_stretched_to_the_width_of_its_layer() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     let picture = graph(&topology, &topology.environments[0]).svg();
     let width = |picture: &str| {
         let node = picture.lines().find(|line| line.contains("<title>orders:")).unwrap();
@@ -124,7 +124,7 @@ fn an_empty_diagram_renders() {
 
 #[test]
 fn draws_the_deployment() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     let [local, _, legacy] = &topology.environments[..] else { panic!("the shop has three") };
     insta::assert_snapshot!(chapters([
         ("embedded, Mermaid", system(&topology, local).mermaid()),
@@ -135,7 +135,7 @@ fn draws_the_deployment() {
 
 #[test]
 fn lineage_follows_records_and_not_services() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     // The processor `report` has a separate flow for each of the two topics.
     assert_eq!(names(&topic_lineage(&topology, "note-words")), "orders ?note-words checkout report board");
     assert_eq!(
@@ -160,7 +160,7 @@ processors:
 
 #[test]
 fn impact_includes_writers_readers_and_downstream_nodes() {
-    let topology = load_manifest(SHOP).topology.unwrap();
+    let topology = load_shop().topology.unwrap();
     let touched = |noun, name| names(&impact(&topology, entry(&topology, noun, name))) + "\n";
     insta::assert_snapshot!(chapters([
         ("topic payments", touched("topic", "payments")),

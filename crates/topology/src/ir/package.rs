@@ -2,6 +2,7 @@
 //!
 //! Values are as the manifest has them, and each generator has its own defaults. No value needs escaping in TOML or XML.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -203,6 +204,13 @@ impl RuntimeDependency {
 }
 
 impl Topology {
+    /// The topology whose types are the API of the packages. Inferred types are internal to their flows, so it has none,
+    /// and its flows are not usable.
+    pub fn without_inferred_types(&self) -> Cow<'_, Self> {
+        let Some(published) = self.before_inference.as_deref() else { return Cow::Borrowed(self) };
+        Cow::Owned(Self { name_lock: self.name_lock.clone(), ..published.clone() })
+    }
+
     /// The manifest's `package`, which is empty if the key is absent.
     pub fn package(&self) -> &Package {
         &self.package

@@ -21,7 +21,7 @@ use std::fmt::Write as _;
 
 use super::lint;
 use crate::diagnostic::Diagnostic;
-use crate::testing::{SHOP, chapters, load_manifest, load_section, render};
+use crate::testing::{chapters, load_section, load_shop, render};
 
 /// The rendered lint findings of a manifest, given without its first two lines.
 fn rendered(section: &str) -> String {
@@ -80,7 +80,7 @@ fn map(mapping: &str) -> String {
 
 #[test]
 fn the_example_has_no_finding() {
-    let loaded = load_manifest(SHOP);
+    let loaded = load_shop();
     assert_eq!(render(&loaded.sources, &lint(&loaded.topology.unwrap())), "");
 }
 

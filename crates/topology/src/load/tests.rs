@@ -1,11 +1,11 @@
 //! Tests of loading the example, intact and corrupted.
 
 use crate::internal::ir::{Mapping, Operation, Payload};
-use crate::testing::{SHOP, load_manifest, render};
+use crate::testing::{SHOP, load_manifest, load_shop, render};
 
 #[test]
 fn the_example_loads_without_errors() {
-    let loaded = load_manifest(SHOP);
+    let loaded = load_shop();
     assert_eq!(render(&loaded.sources, &loaded.diagnostics), "");
     assert!(loaded.is_whole());
     let topology = loaded.topology.expect("the example is a topology");

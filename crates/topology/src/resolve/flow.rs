@@ -85,8 +85,9 @@ pub(super) fn processor<'t>(
         limit("max_clock_skew", "1d", "A record that is more than a day ahead of the wall clock fails.");
     let unknown_fields = fields.get("unknown_fields").and_then(|field| field.word(findings)).map(|word| word.value);
     let dependencies = dependency::of_service(fields, findings);
-    let (reading, flow) = (reading?, flow?);
-    let tests = fields.get("tests").map(|field| {
+    let (reading, (flow, is_whole)) = (reading?, flow?);
+    // The tests of a broken flow would be blamed for the topics of its missing stages.
+    let tests = fields.get("tests").filter(|_| is_whole).map(|field| {
         let subject =
             test::Subject { processor: fields.subject.name.unwrap_or_default(), flow: &flow, reading: &reading, scope };
         test::tests(&field, &subject, findings)
@@ -111,11 +112,12 @@ fn standby(fields: &Fields<'_>, findings: &mut Findings) -> Option<Location> {
     field.flag(findings)?.then(|| field.key.location())
 }
 
+/// The valid stages, and whether those are all.
 fn flow_of<'t>(
     field: &Field<'t>,
     (scope, owner): (&Scope<'_, 't>, Owner<'_>),
     findings: &mut Findings,
-) -> Option<Vec<Stage>> {
+) -> Option<(Vec<Stage>, bool)> {
     let entries = field.named_entries(findings)?;
     if entries.is_empty() {
         findings.push(
@@ -142,7 +144,8 @@ fn flow_of<'t>(
         }
     }
     let stages = Order::new(&drafts, scope, findings).run();
-    (!stages.is_empty()).then_some(stages)
+    let is_whole = stages.iter().filter(|stage| drafts.contains_key(stage.name.as_str())).count() == drafts.len();
+    (!stages.is_empty()).then_some((stages, is_whole))
 }
 
 fn same_function(second: Value<'_>, first: Value<'_>) -> Diagnostic {

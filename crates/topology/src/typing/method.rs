@@ -89,6 +89,7 @@ impl Call<'_> {
     fn of_option(&self, inner: Type) -> Option<Type> {
         Some(match self.name {
             "as_ref" | "as_deref" | "cloned" | "copied" | "filter" => inner.optional(),
+            "iter" | "into_iter" => Type::Iterator(Box::new(inner)),
             "or" | "or_else" => inner.optional().unify(self.argument(0)),
             "map" => self.argument(0).optional(),
             "and_then" => Type::Unknown.optional().unify(self.argument(0)),
@@ -120,6 +121,8 @@ impl Call<'_> {
         Some(match (self.name, &self.generic) {
             ("filter" | "cloned" | "copied" | "rev" | "skip" | "take", _) => Type::Iterator(Box::new(item)),
             ("map", _) => Type::Iterator(Box::new(self.argument(0))),
+            ("flat_map" | "filter_map", _) => Type::Iterator(Box::new(self.argument(0).item())),
+            ("flatten", _) => Type::Iterator(Box::new(item.item())),
             ("next" | "next_back" | "last" | "nth" | "find" | "min" | "max", _) => item.optional(),
             ("count", _) => Type::Unsigned("usize"),
             ("sum", Type::AnyDecimal(_)) => Type::AnyDecimal(item.scale()),

@@ -112,6 +112,14 @@ impl Type {
         if let Self::Option(inner) = self { inner } else { self }
     }
 
+    /// The type of the values over which it iterates.
+    pub(crate) fn item(self) -> Self {
+        match self {
+            Self::Vec(item) | Self::Option(item) | Self::Iterator(item) | Self::Result(item) => *item,
+            _ => Self::Unknown,
+        }
+    }
+
     pub(crate) fn is_integer(&self) -> bool {
         matches!(self, Self::I32 | Self::I64 | Self::Unsigned(_) | Self::Integer)
     }

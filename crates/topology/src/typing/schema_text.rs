@@ -45,7 +45,7 @@ impl SchemaText<'_> {
             };
             written.ok_or(Unrepresentable(member))
         };
-        let fields = members.iter().zip(1..).map(&mut field).collect::<Result<Vec<_>, _>>()?;
+        let fields = members.iter().zip(self.field_numbers(members)).map(&mut field).collect::<Result<Vec<_>, _>>()?;
         let Self { namespace, name, .. } = self;
         Ok(match format {
             Format::Avro => format!(
@@ -71,6 +71,20 @@ impl SchemaText<'_> {
                 format!("{text}{gap}message {name} {{\n{}\n}}\n", fields.join("\n"))
             }
         })
+    }
+
+    /// The Protobuf numbers of the fields. In a schema without a file they derive from the names, because stored records
+    /// must keep their meaning when fields are added or reordered.
+    fn field_numbers(&self, members: &[Member]) -> Vec<u32> {
+        /// The numbers from here on are reserved.
+        const LIMIT: u32 = 19_000;
+        let mut taken = BTreeSet::new();
+        let number = |(member, position): (&Member, u32)| {
+            let hash = member.name.bytes().fold(0, |hash, byte| (hash * 257 + u32::from(byte)) % (LIMIT - 1));
+            let first = if self.path.starts_with('/') { hash + 1 } else { position };
+            (first..LIMIT).chain(1..).find(|number| taken.insert(*number)).unwrap_or(first)
+        };
+        members.iter().zip(1..).map(number).collect()
     }
 
     /// The Avro schema of a value; `None` if Avro has no such type.

@@ -133,11 +133,7 @@ impl Flow<'_> {
                 mapped(mapping, &scope.joined(self.type_of(stage.inputs[1].value, Side::Value), kind.value))
             }
             Operation::FlatMap { values, .. } => {
-                let item = match infer(values, &scope).value {
-                    Type::Vec(item) | Type::Option(item) | Type::Iterator(item) => *item,
-                    _ => Type::Unknown,
-                };
-                vec![(None, Spanned::new(item, values.location))]
+                vec![(None, Spanned::new(infer(values, &scope).value.item(), values.location))]
             }
             Operation::Aggregate(aggregate) => self.aggregated(id, aggregate),
             _ => vec![(None, Spanned::new(Type::Unknown, stage.declared))],

@@ -20,6 +20,9 @@ pub(crate) fn stage_sent<'record>(
     key: &'record str,
     event: &'record AccountEvents,
 ) -> impl IntoIterator<Item = Credit> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the flat map of stage `sent`",
+    );
     sent(key, event)
 }
 
@@ -35,6 +38,9 @@ pub(crate) fn stage_by_to(
 
 /// The filter of stage `refused`.
 pub(crate) fn stage_refused(key: &str, event: &AccountEvents) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `refused`",
+    );
     payer(event).is_some()
 }
 
@@ -44,6 +50,9 @@ pub(crate) fn stage_by_from(
     event: &AccountEvents,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the key of stage `by-from`",
+    );
     ::topology_runtime::nullable::Evaluated(payer(event).unwrap_or_default()).nullable()
 }
 
@@ -52,5 +61,8 @@ pub(crate) fn stage_refunds(
     key: &str,
     event: &AccountEvents,
 ) -> impl IntoIterator<Item = Deposit> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the flat map of stage `refunds`",
+    );
     refund(event)
 }

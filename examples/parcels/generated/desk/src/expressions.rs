@@ -13,9 +13,13 @@
 )]
 
 use crate::events::*;
+use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The filter of stage `addressed`.
 pub(crate) fn stage_addressed(key: &Parcel, event: &Dispatch) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `addressed`",
+    );
     let customer = event.customer.as_str();
     let to = &event.to;
     to.is_some() && !customer.is_empty()
@@ -23,28 +27,43 @@ pub(crate) fn stage_addressed(key: &Parcel, event: &Dispatch) -> bool {
 
 /// The field `parcel` of stage `sent`.
 pub(crate) fn stage_sent_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `parcel` of stage `sent`",
+    );
     key.number.as_str()
 }
 
 /// The field `city` of stage `sent`.
 pub(crate) fn stage_sent_city(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `city` of stage `sent`",
+    );
     let to = &event.to;
     to.as_ref().map_or("", |place| place.city.as_str())
 }
 
 /// The field `express` of stage `sent`.
 pub(crate) fn stage_sent_express(key: &Parcel, event: &Dispatch) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `express` of stage `sent`",
+    );
     event.speed() == protobuf::parcels::v1::Speed::Express
 }
 
 /// The field `at` of stage `sent`.
 pub(crate) fn stage_sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `at` of stage `sent`",
+    );
     let at = &event.at;
     TimestampMillis(at.as_ref().map_or(0, |at| at.seconds * 1_000))
 }
 
 /// The field `parcel` of stage `told`.
 pub(crate) fn stage_told_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `parcel` of stage `told`",
+    );
     key.number.as_str()
 }
 
@@ -59,28 +78,46 @@ pub(crate) fn stage_told_channel(
     key: &Parcel,
     event: &Dispatch,
 ) -> crate::events::json::notification::NotificationChannel {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `channel` of stage `told`",
+    );
     let contact = &event.contact;
-    match contact {
-        Some(protobuf::parcels::v1::dispatch::Contact::Phone(_)) => {
-            json::notification::NotificationChannel::Text
-        }
-        _ => json::notification::NotificationChannel::Mail,
-    }
+    ::topology_runtime::expression::Computed::<
+        _,
+        crate::events::json::notification::NotificationChannel,
+    >::new(
+            match contact {
+                Some(protobuf::parcels::v1::dispatch::Contact::Phone(_)) => {
+                    json::notification::NotificationChannel::Text
+                }
+                _ => json::notification::NotificationChannel::Mail,
+            },
+        )
+        .into_field()
 }
 
 /// The field `text` of stage `told`.
 pub(crate) fn stage_told_text(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `text` of stage `told`",
+    );
     format!("your parcel {} is on its way", key.number)
 }
 
 /// The filter of stage `gone`.
 pub(crate) fn stage_gone(key: &Parcel, event: &Complaint) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `gone`",
+    );
     let kind = event.kind;
     kind == json::complaint::ComplaintKind::Lost
 }
 
 /// The field `parcel` of stage `lost`.
 pub(crate) fn stage_lost_parcel(key: &Parcel, event: &Complaint) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `parcel` of stage `lost`",
+    );
     key.number.as_str()
 }
 
@@ -110,20 +147,35 @@ pub(crate) fn stage_claim_amount(
     key: &Parcel,
     event: &Complaint,
 ) -> ::core::option::Option<crate::events::protobuf::parcels::v1::Money> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `amount` of stage `claim`",
+    );
     let value = event.value;
-    Some(protobuf::parcels::v1::Money {
-        cents: value.unwrap_or(2_500),
-        currency: "EUR".to_owned(),
-    })
+    ::topology_runtime::expression::Computed::<
+        _,
+        ::core::option::Option<crate::events::protobuf::parcels::v1::Money>,
+    >::new(
+            Some(protobuf::parcels::v1::Money {
+                cents: value.unwrap_or(2_500),
+                currency: "EUR".to_owned(),
+            }),
+        )
+        .into_field()
 }
 
 /// The field `state` of stage `claim`.
 pub(crate) fn stage_claim_state(key: &Parcel, event: &Complaint) -> impl Into<i32> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `state` of stage `claim`",
+    );
     protobuf::parcels::v1::claim::State::Open
 }
 
 /// The field `voucher` of stage `claim`.
 pub(crate) fn stage_claim_voucher(key: &Parcel, event: &Complaint) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `voucher` of stage `claim`",
+    );
     let value = event.value;
     value.is_none()
 }

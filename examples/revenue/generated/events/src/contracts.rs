@@ -2,42 +2,6 @@
 
 //! Registry schemas and serialization of the Protobuf and JSON Schema types.
 
-impl ::topology_codec::Event for crate::json::sale::Sale {
-    const CONTRACTS: &'static [::topology_codec::Contract] = &[
-        ::topology_codec::Contract {
-            format: ::topology_codec::SchemaFormat::Json,
-            name: "Sale",
-            text: "{\n  \"$schema\": \"http://json-schema.org/draft-07/schema#\",\n  \"title\": \"Sale\",\n  \"description\": \"A paid order, with the country of its customer.\",\n  \"type\": \"object\",\n  \"properties\": {\n    \"country\": { \"type\": \"string\" },\n    \"amount\": { \"type\": \"string\", \"x-topology-type\": \"decimal\", \"x-topology-scale\": 2 }\n  },\n  \"required\": [\"country\", \"amount\"]\n}\n",
-            refers_to: &[],
-            references: &[],
-            indexes: &[],
-            definition: r#""#,
-        },
-    ];
-
-    fn write(&self, out: &mut ::std::vec::Vec<u8>) {
-        ::serde_json::to_writer(out, self).expect("the schema's types are JSON");
-    }
-
-    fn read(
-        _: usize,
-        bytes: &[u8],
-    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
-        crate::reading::read(bytes).map_err(::topology_codec::ReadError::json)
-    }
-}
-
-impl ::topology_codec::Viewable for crate::json::sale::Sale {
-    type View<'a> = Self;
-
-    fn view(
-        contract: usize,
-        bytes: &[u8],
-    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
-        ::topology_codec::Event::read(contract, bytes)
-    }
-}
-
 impl ::topology_codec::Event for crate::json::total::Total {
     const CONTRACTS: &'static [::topology_codec::Contract] = &[
         ::topology_codec::Contract {

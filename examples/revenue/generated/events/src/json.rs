@@ -13,7 +13,5 @@ pub mod public_customers_key;
 pub mod public_orders;
 /// The types of `public_orders_key`.
 pub mod public_orders_key;
-/// The types of `sale`.
-pub mod sale;
 /// The types of `total`.
 pub mod total;

@@ -21,6 +21,10 @@
     reason = "names, structure and documentation come from the schemas"
 )]
 
+/// The types of the namespace `inferred`.
+pub mod inferred;
+
+pub use crate::inferred::{TotalsSalesValue, TotalsSalesValueView};
 pub use ::topology_codec::{
     Date, Decimal, Duration, LocalTimestampMicros, LocalTimestampMillis,
     LocalTimestampNanos, TimeMicros, TimeMillis, TimestampMicros, TimestampMillis,
@@ -37,7 +41,6 @@ pub use crate::json::public_customers::DbCustomers;
 pub use crate::json::public_customers_key::DbCustomersKey;
 pub use crate::json::public_orders::DbOrders;
 pub use crate::json::public_orders_key::DbOrdersKey;
-pub use crate::json::sale::Sale;
 pub use crate::json::total::Total;
 
 #[allow(

@@ -16,6 +16,9 @@ use crate::events::*;
 
 /// The filter of stage `paid`.
 pub(crate) fn stage_paid(key: &DbOrdersKey, event: &DbOrders) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `paid`",
+    );
     let status = event.status.as_str();
     status == "paid"
 }
@@ -44,7 +47,7 @@ pub(crate) fn stage_sales_amount(
     key: &DbOrdersKey,
     event: &DbOrders,
     other: &DbCustomers,
-) -> ::topology_runtime::codec::Decimal<2> {
+) -> Decimal<2> {
     let amount = event.amount;
     amount
 }
@@ -52,7 +55,7 @@ pub(crate) fn stage_sales_amount(
 /// The key of stage `by-country`.
 pub(crate) fn stage_by_country(
     key: &DbOrdersKey,
-    event: &Sale,
+    event: &TotalsSalesValue,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
     let country = event.country.as_str();
@@ -62,7 +65,7 @@ pub(crate) fn stage_by_country(
 /// The field `amount` of stage `totals`.
 pub(crate) fn stage_totals_amount(
     key: &str,
-    event: &Sale,
+    event: &TotalsSalesValue,
 ) -> ::topology_runtime::nullable::Nullable<impl Into<Decimal<2>>> {
     use ::topology_runtime::nullable::NotNull as _;
     let amount = event.amount;

@@ -181,20 +181,18 @@ fn stage_sales_pair(
     key: &events::DbOrdersKey,
     event: Option<&stream::Whole<events::DbOrders>>,
     other: Option<&stream::Whole<events::DbCustomers>>,
-) -> Option<stream::Whole<events::Sale>> {
+) -> Option<events::TotalsSalesValue> {
     let (event, other) = (event.map(|whole| &whole.0)?, other.map(|whole| &whole.0)?);
-    Some(
-        stream::Whole(events::Sale {
-            country: expressions::stage_sales_country(key, event, other).into(),
-            amount: expressions::stage_sales_amount(key, event, other),
-        }),
-    )
+    Some(events::TotalsSalesValue {
+        country: expressions::stage_sales_country(key, event, other).into(),
+        amount: expressions::stage_sales_amount(key, event, other),
+    })
 }
 
 /// Stage `by-country`: sets the key to `country`.
 fn stage_by_country(
     key: &events::DbOrdersKey,
-    change: &stream::Change<stream::Whole<events::Sale>>,
+    change: &stream::Change<events::TotalsSalesValue>,
     state: &mut state::OrdersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -202,7 +200,6 @@ fn stage_by_country(
     change
         .clone()
         .by(|event| {
-            let event = &event.0;
             expressions::stage_by_country(key, event)
                 .into_option()
                 .map(|key| key.to_string())
@@ -221,7 +218,7 @@ fn stage_by_country(
 /// Stage `totals`: retracts the old version of a row from the result of its key, and adds the new version.
 fn stage_totals(
     key: &str,
-    change: &stream::Change<stream::Whole<events::Sale>>,
+    change: &stream::Change<events::TotalsSalesValue>,
     state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
@@ -236,13 +233,11 @@ fn stage_totals(
             |kept| {
                 kept.amount.make_retractable();
                 if let Some(event) = &change.old {
-                    let event = &event.0;
                     kept.orders.remove();
                     expressions::stage_totals_amount(key, event)
                         .unless_null(|value| kept.amount.remove(value));
                 }
                 if let Some(event) = &change.new {
-                    let event = &event.0;
                     kept.orders.add();
                     expressions::stage_totals_amount(key, event)
                         .unless_null(|value| kept.amount.add(value));
@@ -384,7 +379,7 @@ fn stage_paid_row(
 /// Receives the records of stage `by-country` after repartitioning by key.
 pub(crate) fn stage_by_country_again(
     key: &str,
-    change: &stream::Change<stream::Whole<events::Sale>>,
+    change: &stream::Change<events::TotalsSalesValue>,
     state: &mut state::TotalsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {

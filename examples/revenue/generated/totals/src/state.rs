@@ -30,7 +30,10 @@ pub(crate) const STAGE_SALES_ANSWERS: topology_runtime::Topic<
 /// The repartition topic of stage `by-country`.
 pub(crate) const STAGE_BY_COUNTRY: topology_runtime::Topic<
     format::Utf8,
-    format::TableChanges<format::Json<events::Sale>, stream::Whole<events::Sale>>,
+    format::TableChanges<
+        format::Avro<events::TotalsSalesValue>,
+        events::TotalsSalesValue,
+    >,
 > = topology_runtime::Topic::new("revenue-totals-by-country-repartition");
 
 /// The per-key accumulator of stage `totals`.
@@ -123,7 +126,7 @@ pub(crate) struct OrdersState {
     >,
     pub(crate) stage_sales: stream::Table<
         format::PlainKey<events::DbOrdersKey>,
-        stream::Whole<events::Sale>,
+        events::TotalsSalesValue,
     >,
 }
 
@@ -131,7 +134,7 @@ impl stream::State for OrdersState {
     fn new() -> Self {
         Self {
             stage_orders: stream::Table::new(1446878574),
-            stage_sales: stream::Table::new(4217679618),
+            stage_sales: stream::Table::new(3089744496),
         }
     }
 
@@ -147,11 +150,11 @@ impl stream::State for OrdersState {
                 .retracted(),
             stream::StoreSchema::new(
                     "revenue-totals-sales-changelog",
-                    2539247329082930004,
-                    4217679618,
+                    2163608506090586088,
+                    3089744496,
                     stream::Layout::Table,
                 )
-                .whole::<events::Sale>()
+                .avro::<events::TotalsSalesValue>()
                 .retracted(),
         ])
     }
@@ -164,7 +167,7 @@ impl stream::State for OrdersState {
             ),
             stream::StoreIdentity::new(
                 "revenue-totals-sales-changelog",
-                r#"{"stage":"sales","properties":{"its key type":"plain id: \"integer\" null null;","its operation":"foreign-key join schema","the logical type of `amount`":"`decimal` with scale 2"},"dependencies":{"retractions of totals":{"kind":"retractions","stage":"totals","digests":["752d150fe6f5fe1f"],"steps":[["sales","d3f7dbd2c9529583"],["by-country","7871217c0e3f8666"],["totals","752d150fe6f5fe1f"]]},"rows of sales":{"kind":"deletions","stage":"sales","digests":["04413fddce883a36"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["customers","35a5f228cb975908"],["sales","04413fddce883a36"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["sales","a1b01c7843defcb7"]]}}}"#,
+                r#"{"stage":"sales","properties":{"its key type":"plain id: \"integer\" null null;","its operation":"foreign-key join schema"},"dependencies":{"retractions of totals":{"kind":"retractions","stage":"totals","digests":["752d150fe6f5fe1f"],"steps":[["sales","d3f7dbd2c9529583"],["by-country","7871217c0e3f8666"],["totals","752d150fe6f5fe1f"]]},"rows of sales":{"kind":"deletions","stage":"sales","digests":["04413fddce883a36"],"steps":[["orders","733e3df688ff6f82"],["paid","4bd29d9ba302c541"],["customers","35a5f228cb975908"],["sales","04413fddce883a36"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["paid","878cbdfef1317d43"],["sales","a1b01c7843defcb7"]]}}}"#,
             ),
         ])
     }
@@ -180,7 +183,7 @@ impl stream::State for OrdersState {
             .gives::<format::Json<events::DbOrders>>(|_, (), row| row.0.clone());
         query
             .stage("sales", &self.stage_sales)
-            .gives::<format::Json<events::Sale>>(|_, (), row| row.0.clone());
+            .gives::<format::Avro<events::TotalsSalesValue>>(|_, (), row| row.clone());
     }
 }
 

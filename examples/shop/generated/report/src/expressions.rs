@@ -13,6 +13,7 @@
 )]
 
 use crate::events::*;
+use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The key of stage `by-region`.
 pub(crate) fn stage_by_region(
@@ -37,14 +38,18 @@ pub(crate) fn stage_minutes_minute(
     key: &str,
     window: ::topology_runtime::stream::Window,
 ) -> TimestampMillis {
-    window.start.clone()
+    ::topology_runtime::expression::Computed::<
+        _,
+        TimestampMillis,
+    >::new(window.start.clone())
+        .into_field()
 }
 
 /// The field `total` of stage `minutes`.
 pub(crate) fn stage_minutes_total(
     key: &str,
     event: &Payment,
-) -> ::topology_runtime::nullable::Nullable<impl Into<f64>> {
+) -> ::topology_runtime::nullable::Nullable<impl Into<Decimal<2>>> {
     use ::topology_runtime::nullable::NotNull as _;
     let amount = event.amount;
     ::topology_runtime::nullable::Evaluated(amount).nullable()
@@ -55,6 +60,9 @@ pub(crate) fn stage_words(
     key: &(),
     event: &Order,
 ) -> impl IntoIterator<Item = impl AsRef<str>> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the flat map of stage `words`",
+    );
     let note = &event.note;
     note.iter().flat_map(|note| note.split_whitespace())
 }
@@ -65,5 +73,8 @@ pub(crate) fn stage_by_word(
     event: &str,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the key of stage `by-word`",
+    );
     ::topology_runtime::nullable::Evaluated(event.to_lowercase()).nullable()
 }

@@ -237,11 +237,53 @@ pub(crate) fn stage_by_word_again(
 /// Receives the records of stage `by-region` after repartitioning by key.
 pub(crate) fn stage_by_region_again(
     key: &str,
-    event: &events::Payment,
+    event: &stream::Subtotal<events::Payment, stream::Partial<state::MinutesPartial>>,
     state: &mut state::MinutesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    stage_minutes(key, event, state, output)
+    match event {
+        stream::Subtotal::One(event) => stage_minutes(key, event, state, output),
+        stream::Subtotal::Of(partial) => {
+            output.count(2);
+            let time = output.time();
+            let mut windows = state.stage_minutes.of(time).peekable();
+            if windows.peek().is_none() {
+                for _ in 0..partial.records {
+                    output.late("minutes");
+                }
+            }
+            for window in windows {
+                let (kept, _) = state
+                    .stage_minutes
+                    .update(
+                        key,
+                        window,
+                        time,
+                        |kept| {
+                            kept.total.merge(partial.functions.total.clone());
+                            kept.payments.merge(partial.functions.payments.clone());
+                        },
+                    );
+                kept.total
+                    .check("the sum in field `total` of stage `minutes`")
+                    .map_err(HandlerError::reject)?;
+            }
+            while let Some(closed) = state.stage_minutes.next_final() {
+                let (key, window, kept, time) = (
+                    closed.key.as_str(),
+                    closed.window,
+                    &closed.value,
+                    closed.time,
+                );
+                kept.total
+                    .check("the sum in field `total` of stage `minutes`")
+                    .map_err(HandlerError::reject)?;
+                let event = stage_minutes_made(key, window, kept);
+                output.at(time, |output| { stage_revenue(key, &event, state, output) })?;
+            }
+            Ok(())
+        }
+    }
 }
 
 /// Stage `minutes`: emits the results that are due at the watermark `time`.

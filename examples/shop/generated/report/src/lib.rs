@@ -90,7 +90,10 @@ pub fn processor() -> Processor {
         )
         .part(
             topology_runtime::stream::SubTopology::<state::MinutesState>::new()
-                .input(state::STAGE_BY_REGION, flow::stage_by_region_again)
+                .input(
+                    state::STAGE_BY_REGION.with_partials::<state::MinutesPartial>(),
+                    flow::stage_by_region_again,
+                )
                 .watermark(topology_runtime::stream::Watermark {
                     stage: "minutes",
                     changelog: Some("shop-report-minutes-changelog"),

@@ -26,7 +26,7 @@ pub(crate) const STAGE_BY_WORD: topology_runtime::Topic<format::Utf8, format::Ut
 /// The per-key accumulator of stage `minutes`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MinutesKept {
-    pub(crate) total: aggregate::Sum<f64>,
+    pub(crate) total: aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
     pub(crate) payments: aggregate::Count,
 }
 
@@ -43,6 +43,43 @@ impl Decode for MinutesKept {
             total: Decode::decode(cursor)?,
             payments: Decode::decode(cursor)?,
         })
+    }
+}
+
+/// The accumulators in a partial aggregate for stage `minutes`.
+#[derive(Debug, Default)]
+pub(crate) struct MinutesPartial {
+    pub(crate) total: aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
+    pub(crate) payments: aggregate::Count,
+}
+
+impl stream::PartialFunctions for MinutesPartial {
+    const STAGE: u32 = 3040951743;
+
+    const FUNCTIONS: &'static [&'static [u32]] = &[&[3425735546], &[1816363891]];
+
+    fn merge(&mut self, later: Self) {
+        self.total.merge(later.total);
+        self.payments.merge(later.payments);
+    }
+
+    fn decode_function(
+        &mut self,
+        position: usize,
+        cursor: &mut Cursor<'_>,
+    ) -> Result<(), DecodeError> {
+        match position {
+            0 => Decode::decode(cursor).map(|decoded| self.total = decoded),
+            1 => Decode::decode(cursor).map(|decoded| self.payments = decoded),
+            _ => unreachable!("the stage has no such function"),
+        }
+    }
+}
+
+impl Encode for MinutesPartial {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.total.encode(out);
+        self.payments.encode(out);
     }
 }
 
@@ -153,7 +190,7 @@ impl stream::State for MinutesState {
     fn new() -> Self {
         Self {
             stage_minutes: stream::Windows::new(
-                1547219302,
+                856268996,
                 stream::TimeWindows {
                     size: 60000,
                     every: 60000,
@@ -167,18 +204,23 @@ impl stream::State for MinutesState {
         Vec::from([
             stream::StoreSchema::new(
                     "shop-report-minutes-changelog",
-                    5281592353426374984,
-                    1547219302,
+                    14393409860023861635,
+                    856268996,
                     stream::Layout::Aggregation,
                 )
                 .aggregation(
                     "sum, count, Regular { size: 60s, every: 60s } + 0 UTC",
                     [
                         stream::StoredFunction::fixed::<
-                            aggregate::Sum<f64>,
-                        >("sum", "8e7535c032ab957e")
-                            .of("sum", "\"double\"")
-                            .with_accumulator::<aggregate::Sum<f64>>(false),
+                            aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
+                        >("sum", "4fc016dac3201965")
+                            .of(
+                                "sum",
+                                "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":12,\"scale\":2}",
+                            )
+                            .with_accumulator::<
+                                aggregate::Sum<::topology_runtime::codec::Decimal<2>>,
+                            >(false),
                         stream::StoredFunction::fixed::<
                             aggregate::Count,
                         >("count", "d054e14493f41db7")
@@ -192,9 +234,10 @@ impl stream::State for MinutesState {
     fn identities() -> Vec<stream::StoreIdentity> {
         Vec::from([
             stream::StoreIdentity::new(
-                "shop-report-minutes-changelog",
-                r#"{"stage":"minutes","properties":{"its `emit`":"true","its fields can be migrated":"","its key type":"String","its operation":"aggregate","its window":"60000 every 60000 + 0 ","the value type in the repartition topic of `by-region`":"schema","whether its groups can become empty":"false"},"grace":5000,"fields":[{"name":"total","format":"b447c9b12f1e74cf","arguments":"d3ed26da49324b8f"},{"name":"payments","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""],"steps":[["total","double"],["payments","long"],["late records","false"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["by-region","b559710cd27dcb20"]]}}}"#,
-            ),
+                    "shop-report-minutes-changelog",
+                    r#"{"stage":"minutes","properties":{"its `emit`":"true","its fields can be migrated":"","its key type":"String","its operation":"aggregate","its window":"60000 every 60000 + 0 ","the value type in the repartition topic of `by-region`":"schema","whether its groups can become empty":"false"},"grace":5000,"fields":[{"name":"total","format":"1d36858cdf972460","arguments":"d3ed26da49324b8f"},{"name":"payments","format":"c2624f949b6d6062","arguments":"d71cdf8edb44f106"}],"dependencies":{"partial aggregates":{"kind":"topic","stage":"","digests":[""],"steps":[["payments","long"],["late records","false"]]},"upstream stages":{"kind":"topic","stage":"","digests":[""],"steps":[["by-region","b559710cd27dcb20"]]}}}"#,
+                )
+                .with_partials::<MinutesPartial>(&["shop-report-by-region-repartition"]),
         ])
     }
 

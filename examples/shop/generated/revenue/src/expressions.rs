@@ -16,15 +16,12 @@ use crate::events::*;
 
 /// The filter of stage `paid`.
 pub(crate) fn stage_paid(key: &(), event: &Order) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `paid`",
+    );
     let status = event.status;
     let amount = event.amount;
-    status == Status::Paid && amount > 0.0
-}
-
-/// The field `order_id` of stage `payment`.
-pub(crate) fn stage_payment_order_id(key: &(), event: &Order) -> impl Into<String> {
-    let id = event.id.as_str();
-    id
+    status == Status::Paid && ::topology_runtime::codec::AnyDecimal::from(amount) > 0
 }
 
 /// The field `customer` of stage `payment`.
@@ -40,9 +37,15 @@ pub(crate) fn stage_payment_region(key: &(), event: &Order) -> Region {
 }
 
 /// The field `amount` of stage `payment`.
-pub(crate) fn stage_payment_amount(key: &(), event: &Order) -> f64 {
+pub(crate) fn stage_payment_amount(key: &(), event: &Order) -> Decimal<2> {
     let amount = event.amount;
-    (amount * 100.0).round() / 100.0
+    amount
+}
+
+/// The field `order_id` of stage `payment`.
+pub(crate) fn stage_payment_order_id(key: &(), event: &Order) -> impl Into<String> {
+    let id = event.id.as_str();
+    id
 }
 
 /// The field `paid_at` of stage `payment`.

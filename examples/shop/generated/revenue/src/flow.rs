@@ -15,7 +15,7 @@ pub(crate) fn stage_orders(
     stage_paid(key, event, output)
 }
 
-/// Stage `paid`: forwards the records for which `status == Status::Paid && amount > 0.0` is true.
+/// Stage `paid`: forwards the records for which `status == Status::Paid && amount > 0` is true.
 fn stage_paid(
     key: &Option<String>,
     event: &events::Order,
@@ -36,10 +36,10 @@ fn stage_payment(
 ) -> Result<(), HandlerError> {
     output.count(2);
     let event = events::Payment {
-        order_id: expressions::stage_payment_order_id(&(), event).into(),
         customer: expressions::stage_payment_customer(&(), event).into(),
         region: expressions::stage_payment_region(&(), event),
         amount: expressions::stage_payment_amount(&(), event),
+        order_id: expressions::stage_payment_order_id(&(), event).into(),
         paid_at: expressions::stage_payment_paid_at(&(), event),
     };
     stage_out(key, &event, output)

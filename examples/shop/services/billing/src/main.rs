@@ -16,12 +16,12 @@ struct Invoices;
 impl Billing for Invoices {
     async fn payments(&self, message: Message<String, events::Payment>, _: &Context) -> Result<(), HandlerError> {
         let payment = message.value;
-        if payment.amount <= 0.0 {
+        if payment.amount <= events::Decimal::default() {
             // A retry cannot fix the amount, so reject the record.
             return Err(HandlerError::reject(format!("order {} has no positive amount", payment.order_id)));
         }
         let events::Payment { order_id, customer, region, amount, .. } = payment;
-        tracing::info!("invoice to {customer} ({region}): {amount:.2} EUR for {order_id}");
+        tracing::info!("invoice to {customer} ({region}): {amount} EUR for {order_id}");
         Ok(())
     }
 }
@@ -35,7 +35,8 @@ mod tests {
     #[test]
     fn a_payment_of_nothing_is_given_up_without_another_try() {
         let mut harness = Harness::from(shop_billing::consumer(Invoices));
-        let payment = events::Payment::new("o1", "ada", events::Region::Eu, 0.0, events::TimestampMillis::now());
+        let nothing = events::Decimal::default();
+        let payment = events::Payment::new("o1", "ada", events::Region::Eu, nothing, events::TimestampMillis::now());
         let reason = "order o1 has no positive amount".to_owned();
         assert_eq!(harness.send(&topics::PAYMENTS, "o1", &payment), Outcome::dead_lettered(reason));
         assert_eq!(harness.dead_letters()[0].tries, 1);

@@ -32,7 +32,7 @@ fn revenue_line(revenue: &events::Revenue) -> String {
     let minute_of_day = revenue.minute.0.div_euclid(60_000).rem_euclid(24 * 60);
     let (hour, minute) = (minute_of_day / 60, minute_of_day % 60);
     let noun = if *payments == 1 { "payment" } else { "payments" };
-    format!("revenue in {region} for the minute from {hour:02}:{minute:02} UTC: {total:.2} EUR from {payments} {noun}")
+    format!("revenue in {region} for the minute from {hour:02}:{minute:02} UTC: {total} EUR from {payments} {noun}")
 }
 
 /// The topic is compacted, so a count can be null: a tombstone.
@@ -52,7 +52,8 @@ mod tests {
 
     #[test]
     fn results_read_as_sentences() {
-        let revenue = events::Revenue::new("EU".to_owned(), events::TimestampMillis(1_767_258_300_000), 20.5, 2);
+        let total = events::Decimal::from_unscaled(2050);
+        let revenue = events::Revenue::new("EU".to_owned(), events::TimestampMillis(1_767_258_300_000), total, 2);
         assert_eq!(revenue_line(&revenue), "revenue in EU for the minute from 09:05 UTC: 20.50 EUR from 2 payments");
         assert_eq!(word_line("tea", Some(3)), "customers have written \"tea\" 3 times in their notes");
     }
@@ -67,7 +68,7 @@ mod tests {
             &events::Revenue::new(
                 format!("region-{number}"),
                 events::TimestampMillis::now(),
-                f64::from(number),
+                events::Decimal::from_unscaled(i128::from(number)),
                 i64::from(number),
             ),
         );

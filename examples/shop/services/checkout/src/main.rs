@@ -5,7 +5,7 @@
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use shop_checkout::events::{Line, Order, Region, Status};
+use shop_checkout::events::{Decimal, Line, Order, Region, Status};
 use shop_checkout::{Checkout, Context, HandlerError};
 
 const NOTES: [&str; 4] =
@@ -54,7 +54,7 @@ fn order(opened: u64, number: u64) -> Order {
     let id = format!("order-{opened}-{number:06}");
     let customer = format!("customer-{:03}", dice % 500);
     let region = Region::ALL[pick(dice, Region::ALL.len())];
-    let amount = lines.iter().map(|line| f64::from(line.quantity) * line.price).sum();
+    let amount = lines.iter().map(|line| line.price * line.quantity).sum();
     // Fields that are added to the schema later get their defaults.
     Order {
         // Six of ten are paid, three are new, one is cancelled.
@@ -70,14 +70,14 @@ fn order(opened: u64, number: u64) -> Order {
 }
 
 fn lines(dice: u64) -> Vec<Line> {
-    const ARTICLES: [(&str, f64); 5] =
-        [("tea-assam", 8.90), ("tea-sencha", 12.50), ("pot-small", 34.00), ("cup-blue", 9.95), ("biscuits", 3.20)];
+    const ARTICLES: [(&str, i128); 5] =
+        [("tea-assam", 890), ("tea-sencha", 1250), ("pot-small", 3400), ("cup-blue", 995), ("biscuits", 320)];
     let count = 1 + pick(dice >> 3, 3);
     (0..count)
         .map(|index| {
-            let (sku, price) = ARTICLES[(pick(dice, ARTICLES.len()) + index) % ARTICLES.len()];
+            let (sku, cents) = ARTICLES[(pick(dice, ARTICLES.len()) + index) % ARTICLES.len()];
             let quantity = if index == 0 { 1 } else { 2 };
-            Line::new(sku, quantity, price)
+            Line::new(sku, quantity, Decimal::from_unscaled(cents))
         })
         .collect()
 }

@@ -36,6 +36,9 @@ pub(crate) fn stage_offers_title(
     event: &Article,
     other: &Supplier,
 ) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `title` of stage `offers`",
+    );
     event.title.as_str()
 }
 
@@ -45,6 +48,9 @@ pub(crate) fn stage_offers_supplier(
     event: &Article,
     other: &Supplier,
 ) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the field `supplier` of stage `offers`",
+    );
     other.name.as_str()
 }
 

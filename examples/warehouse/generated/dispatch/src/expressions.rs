@@ -45,6 +45,9 @@ pub(crate) fn stage_moves_town(
 
 /// The map of stage `owed`.
 pub(crate) fn stage_owed(key: &str, event: &Moves, other: i64) -> i64 {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the map of stage `owed`",
+    );
     let sold = event.sold;
     let left = event.left;
     (sold - left) * other
@@ -52,6 +55,9 @@ pub(crate) fn stage_owed(key: &str, event: &Moves, other: i64) -> i64 {
 
 /// The topic of stage `ramps`.
 pub(crate) fn stage_ramps(key: &str, event: &Delivery) -> impl AsRef<str> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the topic of stage `ramps`",
+    );
     let pieces = event.pieces;
     if pieces < 100 { "vans" } else { "trucks" }
 }
@@ -61,6 +67,9 @@ pub(crate) fn stage_ramps_partition(
     key: &str,
     event: &Delivery,
 ) -> impl ::core::convert::TryInto<i128> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the partition of stage `ramps`",
+    );
     let town = event.town.as_str();
     match town {
         "Bonn" => 0,

@@ -17,26 +17,41 @@ use crate::functions::*;
 
 /// The map of stage `paid`.
 pub(crate) fn stage_paid(key: &str, event: i64, other: i64) -> i64 {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the map of stage `paid`",
+    );
     total(event, other)
 }
 
 /// The map of stage `named`.
 pub(crate) fn stage_named(key: &str, event: i64, other: &Article) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the map of stage `named`",
+    );
     format!("{event} x {}", other.title)
 }
 
 /// The filter of stage `bulk`.
 pub(crate) fn stage_bulk(key: &str, event: i64) -> bool {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the filter of stage `bulk`",
+    );
     event >= 100
 }
 
 /// The peek of stage `told`.
 pub(crate) fn stage_told(key: &str, event: i64) {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the peek of stage `told`",
+    );
     let _ = tracing::info!(article = key, pieces = event, "sold in bulk");
 }
 
 /// The aggregate of stage `usual`.
 pub(crate) fn stage_usual(key: &str, event: i64, before: Option<i64>) -> impl Into<i64> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the aggregate of stage `usual`",
+    );
     (3 * before.unwrap_or(event) + event) / 4
 }
 
@@ -46,6 +61,9 @@ pub(crate) fn stage_rush(
     event: i64,
     before: Option<String>,
 ) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the aggregate of stage `rush`",
+    );
     list(before, event)
 }
 
@@ -55,5 +73,8 @@ pub(crate) fn stage_rush_merge(
     before: String,
     other: String,
 ) -> impl Into<String> {
+    let _evaluating = ::topology_runtime::expression::Evaluating(
+        "the `merge` of the aggregate of stage `rush`",
+    );
     before + ", " + &other
 }

@@ -1,6 +1,6 @@
 //! The numeric types that sums and counts can have, and the error for a result beyond their range.
 
-use topology_codec::Decimal;
+use topology_codec::{AnyDecimal, Decimal};
 
 /// A sum or a count does not fit the type that the manifest gives it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -132,6 +132,25 @@ impl Number for i64 {
 
     fn of_count(count: i64) -> Self {
         count
+    }
+}
+
+/// For the argument of `avg`. A sum has the type of its result.
+impl Number for AnyDecimal {
+    fn plus(self, other: Self) -> Self {
+        self + other
+    }
+
+    fn minus(self, other: Self) -> Self {
+        self - other
+    }
+
+    fn as_f64(self) -> f64 {
+        self.to_f64()
+    }
+
+    fn of_count(count: i64) -> Self {
+        count.into()
     }
 }
 

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 
 use topology_codec::{
-    Date, Decimal, LocalTimestampMicros, LocalTimestampMillis, LocalTimestampNanos, TimeMicros, TimeMillis,
+    AnyDecimal, Date, Decimal, LocalTimestampMicros, LocalTimestampMillis, LocalTimestampNanos, TimeMicros, TimeMillis,
     TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
 };
 
@@ -86,6 +86,19 @@ impl<const SCALE: u32> Rank for Decimal<SCALE> {
     }
 }
 
+impl Rank for AnyDecimal {
+    /// The scale may differ from record to record, so this writes the sign, the exponent and the significant digits.
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        let digits = self.unscaled().unsigned_abs().to_string();
+        let magnitude = (digits.len() as i128 - i128::from(self.scale()), digits.trim_end_matches('0'));
+        match self.unscaled().signum() {
+            0 => 0.write_rank(out),
+            1 => (1, magnitude).write_rank(out),
+            _ => (-1, Reverse(magnitude)).write_rank(out),
+        }
+    }
+}
+
 impl<T: Rank + ?Sized> Rank for &T {
     fn write_rank(&self, out: &mut Vec<u8>) {
         (**self).write_rank(out);
@@ -114,6 +127,8 @@ tuples!((A 0, B 1)(A 0, B 1, C 2)(A 0, B 1, C 2, D 3));
 
 #[cfg(test)]
 mod tests {
+    use topology_codec::dec;
+
     use super::*;
 
     fn bytes(rank: &impl Rank) -> Vec<u8> {
@@ -135,6 +150,17 @@ mod tests {
     fn bytes_sort_as_their_values() {
         assert_ascending(&[i128::MIN, -65_537, -65_536, -257, -256, -255, -2, -1, 0, 1, 255, 256, 65_536, i128::MAX]);
         assert_ascending(&[f64::NEG_INFINITY, -1.5, -1e-320, 0.0, 1e-320, 2.0, f64::INFINITY, -f64::NAN]);
+        assert_ascending(&[
+            dec!(-10),
+            dec!(-9.99),
+            dec!(-9.9),
+            dec!(0.00),
+            dec!(0.05),
+            dec!(0.5),
+            dec!(0.51),
+            dec!(10),
+        ]);
+        assert_eq!(bytes(&dec!(1.50)), bytes(&dec!(1.5)));
         assert_ascending(&["", "\0", "\0\0", "\0a", "\u{1}", "a", "a\0", "aa", "b", "é"]);
         assert_eq!([0, -1, 258, -256].map(|number| bytes(&number)), [&[0x80][..], &[0x7f], &[0x82, 1, 2], &[0x7e, 0]]);
         assert_eq!((bytes(&-0.0), bytes(&7_i32)), (bytes(&0.0), bytes(&7_u64)));
