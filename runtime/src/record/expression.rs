@@ -47,9 +47,9 @@ fn fail(error: impl Display) -> ! {
 #[macro_export]
 macro_rules! attempt {
     ($operand:expr) => {
-        match $crate::expression::Attempt::branch($operand) {
+        match ::topology_runtime::expression::Attempt::branch($operand) {
             ::core::result::Result::Ok(value) => value,
-            ::core::result::Result::Err(exit) => return $crate::expression::Exit::exit(exit),
+            ::core::result::Result::Err(exit) => return ::topology_runtime::expression::Exit::exit(exit),
         }
     };
 }
