@@ -5,6 +5,7 @@
 //! with every commit until the offset has passed the record.
 
 use super::hash;
+#[cfg(any(test, feature = "dynamic"))]
 use super::parts::OffsetMetadata;
 
 /// Brokers limit the size of the metadata, so a further request replaces the oldest. A processor that stops at a record

@@ -17,11 +17,14 @@ pub(crate) fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the crate is in the repository").to_owned()
 }
 
-/// Loads a project of `tests/projects`, or one of `examples` whose schemas it shares.
+/// Loads a project of `tests/projects`, or one of `examples` whose schemas it shares. There, the shop's amounts are
+/// of the type `double`.
 pub(crate) fn load(manifest: &Path) -> Loaded {
+    const MONEY: &str = r#"{"type": "bytes", "logicalType": "decimal", "precision": 12, "scale": 2}"#;
     let folder = manifest.parent().expect("a manifest is in a folder");
     let shop = repository().join("examples/shop");
-    let read = |path: &str| std::fs::read(folder.join(path)).or_else(|_| std::fs::read(shop.join(path)));
+    let shared = |path: &str| Ok(std::fs::read_to_string(shop.join(path))?.replace(MONEY, "\"double\"").into_bytes());
+    let read = |path: &str| std::fs::read(folder.join(path)).or_else(|_| shared(path));
     let mut loaded = topology::load("topology.yaml", std::fs::read(manifest).expect("the manifest exists"), &read);
     if let Some(topology) = &mut loaded.topology {
         topology.runtime = RuntimeSource::Path(repository().display().to_string());

@@ -24,7 +24,7 @@ pub fn union_tag(definition: &Definition) -> Option<&Tag> {
 }
 
 /// The name of the tag, and its values in each branch. The union's `discriminator` has the first choice, and then a
-/// required property. An optional one is a tag only if it is a constant, as it is for a Pydantic field with a default.
+/// required property. One that is an optional enum in every branch is no tag.
 pub(super) fn find<'a>(union: Node<'a>, branches: &[&'a Json]) -> Option<(&'a str, Vec<Vec<&'a str>>)> {
     let parts: Vec<Vec<Node<'a>>> =
         branches.iter().map(|branch| object::parts(union.child(branch))).collect::<Option<_>>()?;
@@ -48,9 +48,11 @@ pub(super) fn find<'a>(union: Node<'a>, branches: &[&'a Json]) -> Option<(&'a st
         values.iter().flatten().all(|value| seen.insert(*value)).then_some((name, values))
     });
     let ranked = candidates.filter_map(|(name, values)| {
-        let is_required = parts.iter().all(|parts| parts.iter().any(|part| requires(part.get("required"), name)));
-        let merits = [declared == Some(name), is_required, values.iter().all(|values| values.len() == 1)];
-        merits.contains(&true).then_some((Reverse(merits), (name, values)))
+        let is_required = |parts: &Vec<Node<'_>>| parts.iter().any(|part| requires(part.get("required"), name));
+        let is_constant = |values: &Vec<&str>| values.len() == 1;
+        let merits = [declared == Some(name), parts.iter().all(is_required), values.iter().all(is_constant)];
+        let is_tag = merits[0] || parts.iter().any(is_required) || values.iter().any(is_constant);
+        is_tag.then_some((Reverse(merits), (name, values)))
     });
     ranked.min_by_key(|(merits, _)| *merits).map(|(_, tag)| tag)
 }
