@@ -121,7 +121,7 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     assert!(!run(&["plan"]).expect_code(0).stdout.contains("Stage `"));
 
     let edits = edits();
-    assert_eq!(edits.len(), 13);
+    assert_eq!(edits.len(), 14);
     for Edit { before, after, output, .. } in &edits {
         declare(project.path(), &MANIFEST.replace(before, after));
         assert_contains(&words(&run(&["plan"]).expect_code(0).stdout), &[&words(output)]);

@@ -73,6 +73,7 @@ mod slow_handler;
 mod tokens;
 mod topics;
 mod traces;
+mod ttl;
 mod watermarks;
 
 use std::panic::UnwindSafe;
@@ -483,6 +484,13 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_embedded_service_joins_the_trace_of_its_application(&traces::Receiver::start()),
         a_failing_collector_never_blocks_records(&traces::Receiver::start()),
         spans_pass_through_jaeger,
+    }
+    ttl as "ttl::" {
+        manifest_tests_see_rows_expire,
+        a_ttl_can_be_added_and_removed_and_survives_a_kill,
+        joins_of_a_backlog_see_rows_expire,
+        a_new_ttl_upstream_of_an_aggregation_needs_a_migration,
+        memory_and_changelogs_stay_level_with_ever_new_keys,
     }
     watermarks::backlog as "watermarks::" { a_day_of_backlog_matches_a_batch_computation_on_apache_kafka }
     watermarks::disk as "watermarks::" {

@@ -28,6 +28,9 @@ pub const DERIVABLE: &str = "derivable";
 /// Follows a name in [`DERIVABLE`] if that dependency needs the values of the rows, and not only their keys.
 pub const READS_VALUES: &str = "values";
 
+/// The time to live of the rows, as the name of the only step. Absent if they do not expire.
+pub const TTL: &str = "time to live";
+
 /// Records pairs of a name and a value as one of these parts.
 pub fn record(identity: &mut StateIdentity, part: &str, steps: Vec<(String, String)>) {
     let dependency = Dependency {
@@ -48,5 +51,5 @@ pub fn steps<'i>(identity: &'i StateIdentity, part: &str) -> Option<&'i [(String
 
 /// Whether the name of a dependency is that of one of these parts.
 pub fn is_part(name: &str) -> bool {
-    [UPSTREAM, UPSTREAM_CODE, PARTIALS, DECLARED_ORDER, DERIVED_FROM, DERIVABLE].contains(&name)
+    [UPSTREAM, UPSTREAM_CODE, PARTIALS, DECLARED_ORDER, DERIVED_FROM, DERIVABLE, TTL].contains(&name)
 }

@@ -13,6 +13,7 @@
 //! * `deferred`: aggregations that emit one update for each key and commit.
 //! * `range`: checks that an aggregate has a result.
 //! * `groups`: deletes a group with its last row.
+//! * `ttl`: deletes expired rows.
 //! * `drops`: reports what a stage drops.
 //! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute; `types`: the types that stages pass to each other.
@@ -53,6 +54,7 @@ pub(super) mod state;
 mod stream_join;
 mod partial_aggregate;
 mod subtotals;
+mod ttl;
 mod types;
 mod aggregation;
 mod watermarks;
@@ -163,6 +165,11 @@ impl<'a> Flow<'a> {
 
     /// Whether the values of a stage may be null. The properties of its upstream stages must already be computed.
     fn has_tombstones(&self, index: usize) -> bool {
+        self.is_expiring_table(index) || self.passes_tombstones(index)
+    }
+
+    /// As [`has_tombstones`](Self::has_tombstones), without the expired rows of a table.
+    fn passes_tombstones(&self, index: usize) -> bool {
         let stage = &self.processor.flow[index];
         let of_inputs = || stage.inputs.iter().any(|input| self.properties[input.value.0].tombstones);
         match &stage.operation {
@@ -323,8 +330,7 @@ impl Flow<'_> {
     /// stage `part`.
     fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], forward: &TokenStream) -> TokenStream {
         let (key, Stage { value, .. }) = (self.key_type(StageId(stage)), &self.processor.flow[stage]);
-        let tombstones = self.properties[stage].tombstones;
-        let event = if tombstones {
+        let event = if self.passes_tombstones(stage) {
             let value = self.names.owned(*value);
             quote!(&Option<#value>)
         } else {
@@ -342,7 +348,7 @@ impl Flow<'_> {
             return forward.clone();
         }
         let time = self.call_expression(stage, StageId(stage));
-        let time = if self.properties[stage].tombstones { quote!(event.map(|event| #time)) } else { time };
+        let time = if self.passes_tombstones(stage) { quote!(event.map(|event| #time)) } else { time };
         quote!(output.timed(#time, |output| { #forward }))
     }
 

@@ -61,6 +61,7 @@ mod changelog;
 mod retractions;
 mod rows;
 mod schedule;
+mod ttl;
 mod upstream;
 mod event_time;
 pub(crate) mod rebuild;

@@ -34,6 +34,7 @@ mod joins;
 mod lookups;
 mod rows;
 mod updates;
+mod ttl;
 mod cogroups;
 mod cluster;
 mod platform;
@@ -121,6 +122,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     lookups::check(topology, &mut findings);
     rows::check(topology, &mut findings);
     updates::check(topology, &mut findings);
+    ttl::check(topology, &mut findings);
     cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
@@ -166,6 +168,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         lookups::RULES,
         rows::RULES,
         updates::RULES,
+        ttl::RULES,
         cogroups::RULES,
         cluster::RULES,
         platform::RULES,

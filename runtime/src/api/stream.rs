@@ -5,7 +5,7 @@
 //!
 //! * [`SubTopology`] declares the stages that share state, and [`watermark`] their event time.
 //! * [`Table`], [`VersionedTable`], [`Windows`], [`Sessions`] and [`Sliding`] are state stores, and [`aggregate`] has the functions that
-//!   update them. [`Incremental`] adds large collections to a store.
+//!   update them. [`Incremental`] adds large collections to a store, and [`Expiring`] a time to live.
 //! * [`StreamJoin`] and [`ForeignKeyIndex`] join, [`Deduplicate`] drops duplicates, and [`SuppressBuffer`] delays updates.
 //! * [`Query`] is an interactive query.
 
@@ -22,6 +22,7 @@ pub use crate::streams::operator::aggregate;
 pub use crate::streams::operator::change;
 pub use crate::streams::operator::change::{Change, unknown_row};
 pub use crate::streams::operator::dedupe::Deduplicate;
+pub use crate::streams::operator::expiring::{Expirable, Expiring};
 pub use crate::streams::operator::foreign_key_join::ForeignKeyIndex;
 pub use crate::streams::operator::incremental::Incremental;
 pub use crate::streams::operator::local_time::Transition;

@@ -2,7 +2,7 @@
 //!
 //! * [`table`], [`versioned_table`], `global_table`: tables. [`change`], [`retraction`]: their updates.
 //! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
-//! * [`incremental`]: aggregations with large collections.
+//! * [`incremental`]: aggregations with large collections. `expiring`: a time to live for rows.
 //! * [`window`], [`windowed`]: tumbling and hopping windows. `local_time`: their time zones. `window_history`: their earlier sizes.
 //!   [`sessions`], [`sliding`]: the other kinds.
 //! * [`stream_join`], [`foreign_key_join`]: joins.
@@ -13,6 +13,7 @@
 pub mod aggregate;
 pub mod change;
 pub mod dedupe;
+pub(crate) mod expiring;
 pub mod foreign_key_join;
 pub(crate) mod global_table;
 pub(crate) mod hooks;

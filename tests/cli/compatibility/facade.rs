@@ -62,6 +62,7 @@ processors:
       guests: { source: guests }
       first: { from: guests, dedupe: <1h|5m> }
       out: { from: first, sink: unique }
+      <|rows: { to_table: first, ttl: 1d }>
 policies:
   readers: { reason: Audit., severity: warning, <acls: { operation: [read] }|topics: { require: [doc] }> }
 <access: {}|>

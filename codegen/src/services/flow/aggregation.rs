@@ -91,6 +91,13 @@ impl Flow<'_> {
                     },
                 )
             }
+            None if self.has_ttl(index) => {
+                let update = quote!(let (kept, time) = state.#store.update(key, time, #change););
+                (
+                    "aggregates records by key",
+                    self.with_expiry(index, &quote!(let time = output.time(); #update #check_and_emit?;)),
+                )
+            }
             None => (
                 "aggregates records by key",
                 quote! {

@@ -35,6 +35,8 @@ impl Flow<'_> {
         let can_delete = self.is_empty_group(index).is_some() || self.has_rows(index).is_some();
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return false };
         aggregate.window.is_none()
+            // The last update of a key has to precede its expiry.
+            && !self.has_ttl(index)
             // The output of a batch must fit in memory, and lists can be much larger than the changes of their state.
             && functions(aggregate).all(|function| function != Function::Collect)
             // Where a result is out of range or its deletion is dropped, a sink retains the previous result.

@@ -75,7 +75,7 @@ impl Flow<'_> {
     pub(super) fn table(&self, index: usize, has_history: bool) -> TokenStream {
         let stage = &self.processor.flow[index];
         let store = self.stages.stage(index);
-        let stored = self.to_stored_option(stage.value, self.properties[index].tombstones);
+        let stored = self.to_stored_option(stage.value, self.passes_tombstones(index));
         let is_followed = self.properties[index].readers.iter().any(|reader| self.consumes_retractions(reader.stage));
         let body = if has_history {
             // An out-of-order row updates only the history, and is not forwarded.
@@ -91,6 +91,8 @@ impl Flow<'_> {
                 };
                 #forward
             }
+        } else if self.has_ttl(index) {
+            self.expiring_table(index, &stored)
         } else if is_followed {
             let forward = self.forward_change(index, &quote!(key));
             quote! {
@@ -136,7 +138,7 @@ impl Flow<'_> {
         let table = self.processor.stage(with);
         let store = self.stages.stage(with.0);
         let (row, stored) = match table.operation {
-            Operation::Table { history: None, .. } => (None, quote!(state.#store.get(key))),
+            Operation::Table { history: None, .. } if table.ttl.is_none() => (None, quote!(state.#store.get(key))),
             Operation::Table { .. } => (None, quote!(state.#store.get(key, output.time()))),
             _ => {
                 let row = self.look_up_row(with, &quote!(output.time()));

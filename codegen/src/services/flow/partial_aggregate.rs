@@ -103,7 +103,8 @@ impl Flow<'_> {
             return None;
         }
         let Some(window) = &aggregate.window else {
-            return self.only_last_value_is_observed(index, false).then(|| quote!(Key));
+            // A key can expire between two of its records.
+            return (!self.has_ttl(index) && self.only_last_value_is_observed(index, false)).then(|| quote!(Key));
         };
         // The records of all tasks are merged by event time, and these functions would show a change of that order.
         let is_ordered = |function| matches!(function, Function::First | Function::Last | Function::Average);

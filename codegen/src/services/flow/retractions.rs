@@ -289,19 +289,20 @@ impl Flow<'_> {
     fn row_function(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
         let from = self.row_inputs(index).first().copied();
+        let is_timed = stage.ttl.is_some() || matches!(stage.operation, Operation::Table { history: Some(_), .. });
+        let read = if is_timed { quote!(row_at(key, time)) } else { quote!(row(key)) };
         let body = match (&stage.operation, from) {
             (Operation::Peek { .. }, Some(from)) => self.look_up_row(from, &quote!(time)),
-            (Operation::Table { history, .. }, _) => {
+            (Operation::Table { .. }, _) => {
                 let store = self.stages.stage(index);
-                let row = if history.is_some() { quote!(row_at(key, time)) } else { quote!(row(key)) };
                 let owned_row = owned_row(stage.value);
-                quote!(state.#store.#row.map(|(row, time)| (#owned_row, time)))
+                quote!(state.#store.#read.map(|(row, time)| (#owned_row, time)))
             }
             (Operation::Aggregate(_), _) => {
                 let (store, computed) = (self.stages.stage(index), self.stages.result(index));
                 let row = self.stored(stage.value, &quote!(#computed(key, kept)));
                 let exists = self.has_result(index).map(|has_result| quote!(.filter(|(kept, _)| #has_result)));
-                quote!(state.#store.row(key) #exists .map(|(kept, time)| (#row, time)))
+                quote!(state.#store.#read #exists .map(|(kept, time)| (#row, time)))
             }
             (Operation::Join(Join { on: Some(_), .. }), _) => {
                 let (store, owned_row) = (self.stages.stage(index), owned_row(stage.value));

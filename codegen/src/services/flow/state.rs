@@ -328,7 +328,7 @@ impl Flow<'_> {
                 )
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
-                (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#fingerprint)))
+                self.expiring(id, (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#fingerprint))))
             }
             Operation::Suppress { wait } => {
                 let wait = milliseconds(*wait);
@@ -392,7 +392,7 @@ impl Flow<'_> {
                         )
                     }
                 };
-                self.incremental(id.0, aggregate, store)
+                self.expiring(id, self.incremental(id.0, aggregate, store))
             }
             _ => return None,
         })

@@ -22,7 +22,7 @@ impl Flow<'_> {
 
     /// Rebinds a nullable `event` as an `Option` of a reference.
     pub(super) fn borrow_nullable_event(&self, stage: usize) -> Option<TokenStream> {
-        self.properties[stage].tombstones.then(|| match self.processor.flow[stage].value {
+        self.passes_tombstones(stage).then(|| match self.processor.flow[stage].value {
             Payload::String | Payload::Bytes => quote!(let event = event.as_deref();),
             _ => quote!(let event = event.as_ref();),
         })

@@ -24,8 +24,11 @@ impl Flow<'_> {
 
     fn watermark(&self, Watermark { stage, dependencies, delay }: &Watermark) -> TokenStream {
         let (name, operation) = (self.name(stage.0), &self.processor.stage(*stage).operation);
-        let changelog =
-            operation.has_clock().then(|| self.topic_name(InputTopic::Internal(FlowRole::Changelog(*stage))));
+        let changelog = self
+            .processor
+            .stage(*stage)
+            .has_clock()
+            .then(|| self.topic_name(InputTopic::Internal(FlowRole::Changelog(*stage))));
         let changelog = changelog.map_or(quote!(None), |changelog| quote!(Some(#changelog)));
         let (dependencies, delay, function) =
             (self.dependencies(dependencies), milliseconds(*delay), self.stages.tick(stage.0));
@@ -78,7 +81,7 @@ impl Flow<'_> {
         let time = |source: &StageId| {
             let (stage, moment) = (self.processor.stage(*source), self.call_expression(source.0, *source));
             let time = quote!(topology_runtime::stream::event_time(#moment, timestamp));
-            match (&stage.time, self.properties[source.0].tombstones, &stage.operation) {
+            match (&stage.time, self.passes_tombstones(source.0), &stage.operation) {
                 (None, ..) => quote!(Some(timestamp)),
                 (_, false, _) => quote!(Some(#time)),
                 // A tombstone has no value to evaluate the expression on. The runtime moves its timestamp back to that
@@ -120,26 +123,28 @@ impl Flow<'_> {
 
     /// Whether a stage emits records when its watermark advances.
     fn fires(&self, stage: StageId) -> bool {
-        self.processor.stage(stage).operation.holds_back().is_some() && self.is_reached(stage.0)
+        self.processor.stage(stage).fires() && self.is_reached(stage.0)
     }
 
     /// The functions that run when a watermark advances.
     pub(super) fn ticks(&self) -> Vec<TokenStream> {
         let stages = (0..self.processor.flow.len()).filter(|stage| self.fires(StageId(*stage)));
-        stages.filter_map(|stage| self.tick(stage)).collect()
+        stages.flat_map(|stage| [self.tick(stage), self.expire_function(stage)]).flatten().collect()
     }
 
     fn tick(&self, index: usize) -> Option<TokenStream> {
         let (stage, store, before_each) =
             (&self.processor.flow[index], self.stages.stage(index), quote!(passes = true;));
-        let (from, pair) = (stage.inputs.first()?.value, self.stages.pair(index));
+        let (from, pair) = (stage.inputs.first().map_or(StageId(index), |input| input.value), self.stages.pair(index));
         let due = match &stage.operation {
+            _ if self.has_ttl(index) => self.expire_due_rows(index, &before_each),
             Operation::Aggregate(aggregate) => self.emit_closed_windows((index, from), aggregate, &before_each),
             Operation::Suppress { .. } => self.emit_due_updates(index, from, &before_each),
             Operation::Process { .. } => self.timers(index, from, &before_each),
             _ => quote!(for pair in state.#store.over(time) { #before_each #pair(&pair, state, output)?; }),
         };
-        let pass = (!matches!(stage.operation, Operation::Join(_))).then(|| quote!(state.#store.pass(time);));
+        let needs_time = !matches!(stage.operation, Operation::Join(_)) && !self.has_ttl(index);
+        let pass = needs_time.then(|| quote!(state.#store.pass(time);));
         let (name, state) = (self.stages.tick(index), self.properties[index].state.as_ref()?);
         let doc = format!(" Stage `{}`: emits the results that are due at the watermark `time`.", self.name(index));
         Some(quote! {

@@ -95,7 +95,9 @@ impl<'n> StageGenerator<'n> {
                 .collect();
             self.operation(operator, &inputs, &mut flow)?
         };
-        flow.push(name, body);
+        // `lint` decides whether the stage can have it.
+        let ttl = matches!(operator, "table" | "to_table" | "aggregate") && self.one_in(3);
+        flow.push(name, if ttl { format!("{body}, ttl: 1h") } else { body });
         Some(flow)
     }
 

@@ -241,7 +241,7 @@ processors:
       echo: { from: short, join: words, into: string, map: other }
       echo-out: { from: echo, sink: texts }
       by-name: { from: smalls, key_by: name }
-      last: { to_table: by-name }
+      last: { to_table: by-name, ttl: 1d }
       lengths: { from: texts, into: int, map: "i32::try_from(event.len()).unwrap_or_default()" }
       past: { to_table: lengths, history: 1h }
       words: { to_table: texts }
@@ -249,7 +249,7 @@ processors:
       named: { from: words, join: last, on: event, into: small, map: other }
       kept: { to_table: both }
       changes: { to_stream: both }
-      counts: { from: changes, aggregate: count(), into: int }
+      counts: { from: changes, aggregate: count(), into: int, ttl: 1d }
       known: { to_table: counts }
       seen: { from: texts, join: known, into: int, map: other }
       constant: { from: seen, aggregate: "1", into: int }

@@ -156,6 +156,7 @@ impl<'t> BackfillScope<'t> {
             _ if matches!(operation, Operation::Aggregate(Aggregate { window: Some(_), .. })) => {
                 "it has a window".into()
             }
+            _ if self.stage(id).ttl.is_some() => "it has a `ttl`".into(),
             Some(other) => format!("stage `{}` cannot be derived from its rows", self.stage(*other).name),
             None => return Ok(()),
         };

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use codec::internal::migration::{Effect, FieldChange, Migration, Verb, WindowChange, field_changes, verdict};
-use codec::internal::reported::{PARTIALS, UPSTREAM, UPSTREAM_CODE, steps};
+use codec::internal::reported::{PARTIALS, TTL, UPSTREAM, UPSTREAM_CODE, steps};
 use codec::internal::wanted_flow::deployment_steps;
 use codec::state_identity::{DependencyKind, StateIdentity};
 
@@ -41,7 +41,8 @@ impl StoreChange {
         let needs_savepoint = migration.is_some() || breaks_partial_aggregates(own, recorded, &fields);
         let edited = if recorded.is_empty { Vec::new() } else { edited_stages(own, recorded) };
         let is_unchanged = fields.iter().all(|field| field.verb == Verb::Keep && field.was.is_none());
-        if !needs_savepoint && edited.is_empty() && (is_unchanged || recorded.is_empty) {
+        let ttl = edited_ttl(own, recorded);
+        if !needs_savepoint && edited.is_empty() && ttl.is_none() && (is_unchanged || recorded.is_empty) {
             return None;
         }
         if fields.is_empty() {
@@ -52,7 +53,7 @@ impl StoreChange {
         }
         let mut verbs = Self::lines(&fields, migration.as_ref().and_then(|migration| migration.longer_grace));
         verbs.extend(migration.iter().filter(|it| it.window.is_some()).map(|_| WindowChange::LINE.to_owned()));
-        verbs.extend(derived);
+        verbs.extend(derived.into_iter().chain(ttl));
         if !edited.is_empty() {
             let stages = edited.join("`, `");
             verbs.push(format!(
@@ -138,6 +139,15 @@ pub(super) fn new_store(service: &Service, stage: &Stage) -> Diagnostic {
         .label(stage.declared, "this stage is stateful")
         .note("Its state will not include the records that the processor has already consumed.")
         .help("if the stage was renamed, write `was: OLD-NAME` to keep its state")
+}
+
+/// The line for a `ttl` that was added, changed or removed.
+fn edited_ttl(own: &StateIdentity, recorded: &StateIdentity) -> Option<String> {
+    let [now, before] = [own, recorded].map(|identity| Some(&steps(identity, TTL)?.first()?.0));
+    (now != before && !recorded.is_empty).then(|| match now {
+        Some(ttl) => format!("ttl of {ttl}: applies to existing rows, and deletes those that are older"),
+        None => "no ttl: existing rows no longer expire".to_owned(),
+    })
 }
 
 /// The upstream stages that were added, edited or removed, and their edited functions. A renamed stage has the same digest.

@@ -67,7 +67,7 @@ view! {
         /// Its operation.
         pub operation: Operation,
     }
-    retained {}
+    retained { ttl }
 }
 
 named!(Stage);

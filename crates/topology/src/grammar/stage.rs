@@ -19,6 +19,7 @@ pub(crate) const STAGE: Shape = Shape {
         key("to_table", INPUT, "Converts a stream to a table."),
         key("to_stream", INPUT, "Converts the updates of a table to a stream."),
         key("history", Type::Duration, "Makes a table versioned: how long it retains old values."),
+        key("ttl", Type::Duration, "Deletes a row of a table or an `aggregate` this long after its last update."),
         key("time", Type::Expression, "The event time of a source's records. Default: the record timestamp."),
         key("from", INPUT, "The input stage."),
         key("filter", Type::Expression, "Passes the records for which the expression is true."),

@@ -159,7 +159,9 @@ impl Processor {
                 Some(Updates { deletion: Deletion::Tombstone, is_table: true, ..Updates::stored(id) })
             }
             Operation::Aggregate(aggregate) => aggregated(id, aggregate).map(|updates| {
-                let deletes = self.groups_can_become_empty(id, modes) || self.deletes_empty_groups(id, modes).is_some();
+                let deletes = stage.ttl.is_some()
+                    || self.groups_can_become_empty(id, modes)
+                    || self.deletes_empty_groups(id, modes).is_some();
                 if deletes { Updates { deletion: Deletion::Tombstone, ..updates } } else { updates }
             }),
             Operation::Peek { .. } | Operation::Map { .. } => input(),

@@ -96,13 +96,18 @@ impl Processor {
         let (shuffles, delays) = (graph.shuffles(), self.delays(Duration::ZERO));
         let is_shuffle =
             |input: &InputTopic| shuffles.iter().any(|shuffle| *input == InputTopic::Internal(shuffle.role));
+        let waits = graph.waits(&shuffles);
         let watermark = |stage: StageId| {
-            let dependencies = graph.dependencies(stage);
+            let mut dependencies = graph.dependencies(stage);
+            // A feedback shuffle cannot advance until the stage has emitted its deletions.
+            let own = || waits.iter().filter(|(input, _)| dependencies.inputs.contains(input));
+            let mut partners = graph.partners(stage);
+            partners.retain(|partner| own().all(|(_, awaited)| awaited.contains(partner)));
+            dependencies.inputs.extend(partners);
             let is_shown = graph.is_ordered(stage) && graph.merged_at(stage).iter().any(is_shuffle);
             let watermark = Watermark { stage, dependencies, delay: delays[stage.0] };
-            (self.stage(stage).operation.has_clock() || is_shown).then_some(watermark)
+            (self.stage(stage).has_clock() || is_shown).then_some(watermark)
         };
-        let waits = graph.waits(&shuffles);
         let is_merged = |stage: &StageId| {
             let inputs = graph.merged_at(*stage);
             let mut waits = waits.iter().filter(|(input, _)| inputs.contains(input));
@@ -173,7 +178,7 @@ impl<'a> Graph<'a> {
         let (stream, table) = (self.through(lookup, 0), self.through(lookup, 1));
         // A table that is fed by a final window needs no constraint: the watermark emits the window's result before any
         // record of that time is processed.
-        let is_window = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Aggregate(_));
+        let is_window = |stage: &StageId| self.processor.stage(*stage).window().is_some();
         let firsts = table.inputs.iter().filter(|_| !table.after.iter().any(is_window));
         let pairs = firsts.flat_map(|first| stream.inputs.iter().map(|then| (*first, *then)));
         pairs.filter(|(first, then)| first != then).collect()
@@ -200,7 +205,7 @@ impl<'a> Graph<'a> {
             matches!(outcome, Outcome::Function { function: Function::Fold | Function::Collect, .. })
         };
         match &stage.operation {
-            operation if operation.has_clock() => true,
+            _ if stage.has_clock() => true,
             Operation::Aggregate(Aggregate { results: Results::Value(outcome), .. }) => is_ordered(outcome),
             Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
                 fields.iter().any(|(_, outcome)| is_ordered(outcome))
@@ -229,7 +234,7 @@ impl<'a> Graph<'a> {
     /// The dependencies of a stage's output.
     fn output_of(&self, stage: StageId) -> Dependencies {
         let mut dependencies = self.dependencies(stage);
-        dependencies.after.extend(self.processor.stage(stage).operation.holds_back().map(|_| stage));
+        dependencies.after.extend(self.processor.stage(stage).fires().then_some(stage));
         dependencies
     }
 
@@ -284,9 +289,10 @@ impl<'a> Graph<'a> {
     fn shuffles(&self) -> Vec<Shuffle> {
         let mut shuffles: Vec<Shuffle> = Vec::new();
         for stage in self.stages().filter(|stage| self.is_ordered(*stage)) {
-            let is_timed = self.processor.stage(stage).operation.has_clock();
+            let is_timed = self.processor.stage(stage).has_clock();
             let mut open = self.dependencies(stage).inputs;
             open.extend(self.is_lookup(stage).then(|| self.through(stage, 1).inputs).into_iter().flatten());
+            open.extend(self.partners(stage));
             while let Some(input) = open.pop() {
                 let InputTopic::Internal(role) = input else { continue };
                 let writers = self.writers(role);
@@ -299,6 +305,17 @@ impl<'a> Graph<'a> {
             }
         }
         shuffles
+    }
+
+    /// The further inputs that advance the clock of a stage with a `ttl`: those that are merged with its own. So a join
+    /// finds no expired row, even in a table without traffic.
+    fn partners(&self, id: StageId) -> Vec<InputTopic> {
+        if self.processor.stage(id).ttl.is_none() {
+            return Vec::new();
+        }
+        let own = self.dependencies(id).inputs;
+        let groups = self.groups().into_iter().filter(|group| group.iter().any(|input| own.contains(input)));
+        groups.flatten().filter(|input| !own.contains(input)).collect()
     }
 
     /// Partitions the inputs into groups. Two inputs are in one group if a stage merges them, directly or transitively.
@@ -319,7 +336,8 @@ impl<'a> Graph<'a> {
     /// Computes [`EventTime::waits`]. An input waits for the other inputs of its group, except for feedback shuffles.
     /// Such a shuffle cannot advance until the waiting input does, so waiting would deadlock.
     fn waits(&self, shuffles: &[Shuffle]) -> Vec<(InputTopic, Vec<InputTopic>)> {
-        if shuffles.is_empty() {
+        let has_ttl = |part: &Part| part.stages.iter().any(|id| self.processor.stage(*id).ttl.is_some());
+        if shuffles.is_empty() && !self.parts.iter().any(has_ttl) {
             return Vec::new();
         }
         let groups = self.groups();
@@ -341,8 +359,10 @@ impl<'a> Graph<'a> {
             seen.contains(&input)
         };
         let mut waits = Vec::new();
-        for inputs in self.parts.iter().map(|part| part.inputs.iter().map(InputTopic::from).collect::<Vec<_>>()) {
-            for input in inputs.iter().copied().filter(|_| inputs.iter().any(|input| shuffle(*input).is_some())) {
+        for part in &self.parts {
+            let inputs: Vec<InputTopic> = part.inputs.iter().map(InputTopic::from).collect();
+            let is_grouped = has_ttl(part) || inputs.iter().any(|input| shuffle(*input).is_some());
+            for input in inputs.iter().copied().filter(|_| is_grouped) {
                 let group = group_of(input);
                 let is_awaited =
                     |other: &InputTopic| group.contains(other) && (*other == input || !is_feedback(*other));

@@ -27,6 +27,8 @@ pub struct Stage {
     pub operation: Operation,
     /// For a source or a table, the expression for the event time. Default: the record's timestamp.
     pub time: Option<Expression>,
+    /// For a table or an aggregation, how long a row exists after its last update, in event time. Default: forever.
+    pub ttl: Option<Spanned<Duration>>,
     /// For a sink, the headers that it adds, each with the expression for its value.
     pub headers: Vec<FieldMapping>,
     /// The key type of its output.

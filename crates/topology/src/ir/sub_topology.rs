@@ -256,7 +256,7 @@ impl Part {
             Operation::Aggregate(aggregate) => aggregate.window.is_some(),
             operation => operation.has_state(),
         };
-        self.inputs.len() > 1 || self.stages.iter().any(has_clock)
+        self.inputs.len() > 1 || self.stages.iter().any(|id| has_clock(id) || processor.stage(*id).ttl.is_some())
     }
 
     /// Whether this sub-topology reads the internal topic, or stores its state there.

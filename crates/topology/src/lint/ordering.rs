@@ -111,6 +111,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let lookups = processor.event_time().lookups;
         let needs_order = |stage: &Stage| {
             drops_late(stage)
+                || stage.ttl.is_some()
                 || matches!(stage.operation, Operation::Dedupe { .. } | Operation::Process { .. })
                 || lookups.iter().any(|lookup| processor.stage(*lookup).name == stage.name)
         };

@@ -132,9 +132,13 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
-    let is_unlimited = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
+    let outlasts_rows = |retention: &str| {
+        let ttl = stage.ttl.as_ref().map(|ttl| ttl.value.as_millis());
+        retention == "-1" || ttl.zip(retention.parse().ok()).is_some_and(|(ttl, retention)| ttl <= retention)
+    };
+    let is_retained = topic.config.get("retention.ms").is_some_and(|retention| outlasts_rows(&retention.value));
     // A topic with both `compact` and `delete` is not reported, because it expires its rows deliberately.
-    (!topic.tombstones && !is_unlimited).then(|| {
+    (!topic.tombstones && !is_retained).then(|| {
         EXPIRING
             .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
             .label(stage.declared, format!("read as a `{}` here", stage.operation.word()))

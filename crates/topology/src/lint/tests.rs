@@ -15,6 +15,7 @@ mod partitioners;
 mod platforms;
 mod policies;
 mod tables;
+mod ttl;
 mod updates;
 
 use std::fmt::Write as _;

@@ -230,8 +230,15 @@ fn long_grace(stage: &Stage, window: &Window) -> Option<Diagnostic> {
 
 fn idleness(service: &Service, processor: &Processor) -> Option<Diagnostic> {
     // A `process` waits only if its code sets timers, so it neither requires `idle` nor makes `idle` needless.
-    let holds_back = |stage: &&Stage| stage.operation.holds_back().is_some();
-    let surely_waits = |stage: &&Stage| stage.operation.holds_back().is_some_and(|time| !time.is_zero());
+    // A `ttl` requires it only if other tasks wait for the deletions, because state does not grow without records.
+    let holds_back = |stage: &&Stage| stage.fires();
+    let is_awaited = |stage: &Stage| {
+        let writers = processor.event_time().shuffles.into_iter().flat_map(|shuffle| shuffle.writers);
+        writers.flat_map(|writer| writer.after).any(|id| processor.stage(id).name == stage.name)
+    };
+    let surely_waits = |stage: &&Stage| {
+        stage.operation.holds_back().is_some_and(|time| !time.is_zero()) || (stage.ttl.is_some() && is_awaited(stage))
+    };
     match &processor.idle {
         None => processor.flow.iter().find(surely_waits).map(|stage| {
             WAITS

@@ -54,6 +54,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         row
     }
 
+    /// The timestamp of the value of an encoded key. It does not count as a lookup.
+    pub(super) fn timestamp(&mut self, key: &[u8]) -> Option<i64> {
+        self.store.get(key).map(|(_, time)| time)
+    }
+
     /// The size of a key's changelog record in bytes.
     pub(crate) fn bytes(&mut self, key: &K::Borrowed) -> usize {
         let key = written::<K>(&mut self.key, key);

@@ -49,6 +49,8 @@ const SUMMARY: u8 = 0;
 pub(crate) const ENTRIES: u8 = 1;
 pub(crate) const TIME_INDEX: u8 = 2;
 pub(crate) const ELEMENTS: u8 = 3;
+/// Contains all other sections of a store with a time to live. Another format of such a store needs another prefix.
+pub(crate) const EXPIRING: u8 = 0x10;
 
 /// The longest key that is written to the tree unchanged; `Disk::name` shortens longer keys. The tree accepts keys of
 /// at most 64 KiB, but Kafka accepts much larger ones.

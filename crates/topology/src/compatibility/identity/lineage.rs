@@ -65,6 +65,10 @@ impl<'a, 't> Lineage<'a, 't> {
     pub(super) fn retracting(&mut self, id: StageId, aggregate: &'t Aggregate) -> String {
         let input = self.inputs(id, Need::Values).unwrap_or_default();
         let functions = self.results(id, aggregate, |outcome| outcome.input().map(|_| parts(outcome).collect()));
+        // An upstream aggregation deletes rows only with a `ttl`, and the accumulator needs more state for deletions.
+        let mut stores = self.stores.iter().map(|store| self.stage(*store));
+        let expires = stores.any(|store| store.ttl.is_some() && matches!(store.operation, Operation::Aggregate(_)));
+        let input = if expires { digest(["ttl", &input]) } else { input };
         self.step(id, [functions.unwrap_or_default(), input])
     }
 

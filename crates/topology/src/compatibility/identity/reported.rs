@@ -5,12 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use codec::internal::reported::{LATE_RECORDS, PARTIALS, UPSTREAM, UPSTREAM_CODE, record};
+use codec::internal::reported::{LATE_RECORDS, PARTIALS, TTL, UPSTREAM, UPSTREAM_CODE, record};
 use codec::state_identity::{DependencyKind, digest, tokens};
 use schema::avro::{NamedKind, Type};
 
 use super::{Analysis, StateIdentities, properties};
-use crate::internal::ir::{Aggregate, ExpressionRole, FlowRole, Input, Lateness, Operation, Payload, Stage, StageId};
+use crate::internal::ir::{
+    Aggregate, ExpressionRole, FlowRole, Input, Lateness, Operation, Payload, Stage, StageId, format_duration,
+};
 
 impl Analysis<'_> {
     pub(super) fn add_reported(&self, all: &mut StateIdentities) {
@@ -19,6 +21,9 @@ impl Analysis<'_> {
             let stage = self.processor.stage(*id);
             if !stage.inputs.is_empty() {
                 record(identity, UPSTREAM, self.upstream_digests(*id));
+            }
+            if let Some(ttl) = &stage.ttl {
+                record(identity, TTL, vec![(format_duration(ttl.value), String::new())]);
             }
             if let Some(names) = self.upstream_functions(*id) {
                 record(identity, UPSTREAM_CODE, Vec::new());

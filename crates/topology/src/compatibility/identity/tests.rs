@@ -4,6 +4,7 @@ mod chains;
 mod derived;
 mod random;
 mod sinks;
+mod ttl;
 mod verdicts;
 
 use std::io;

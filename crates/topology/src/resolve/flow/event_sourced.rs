@@ -64,6 +64,7 @@ fn flow<'t>(fields: &Fields<'t>, scope: &Scope<'_, 't>, findings: &mut Findings)
         inputs: inputs.iter().map(|input| Spanned::new(StageId(*input), declared)).collect(),
         operation,
         time: None,
+        ttl: None,
         headers: Vec::new(),
         key: read.key.value,
         value: value.value.value,

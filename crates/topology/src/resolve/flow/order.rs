@@ -120,6 +120,7 @@ impl<'s, 't> Order<'s, 't> {
             was: aggregation.was.as_ref().and_then(|was| Some(Spanned::new(name(&was.value)?, was.location))),
             inputs: vec![Spanned::new(StageId(self.stages.len()), aggregation.declared)],
             value: into.value,
+            ttl: None,
             operation,
             ..aggregation.clone()
         })
@@ -178,7 +179,8 @@ impl<'s, 't> Order<'s, 't> {
             join.is_global = matches!(self.stages[other.value.0].operation, Operation::Global { .. });
         }
         let (name, time, headers) = (draft.name.clone(), draft.time.clone(), draft.headers.clone());
-        Some(Stage { name, declared: draft.declared, was, inputs, operation, time, headers, key, value })
+        let (declared, ttl) = (draft.declared, draft.ttl.clone());
+        Some(Stage { name, declared, was, inputs, operation, time, ttl, headers, key, value })
     }
 
     /// Reports a `merge` of stages with different key or value types.

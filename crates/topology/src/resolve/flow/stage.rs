@@ -1,5 +1,7 @@
 //! Reads one stage: its keys, its operation and the names of its inputs.
 
+use std::time::Duration;
+
 use super::super::fields::{Field, Fields, either, list, name};
 use super::super::time;
 use super::super::topic::Payloads;
@@ -40,6 +42,7 @@ const OPERATIONS: [&str; 20] = [
 /// The keys that apply only to some operations, each with those operations.
 const COMPANIONS: &[(&str, &[&str])] = &[
     ("history", &["table", "to_table"]),
+    ("ttl", &["table", "to_table", "aggregate"]),
     ("time", &["source", "table"]),
     ("choose", &["sink"]),
     ("partition", &["sink"]),
@@ -68,6 +71,7 @@ pub(super) struct Draft<'t> {
     pub(super) inputs: Vec<Field<'t>>,
     pub(super) operation: Operation,
     pub(super) time: Option<Expression>,
+    pub(super) ttl: Option<Spanned<Duration>>,
     pub(super) headers: Vec<FieldMapping>,
     /// The `map` that computes with the results of an aggregation.
     pub(super) result: Option<Operation>,
@@ -101,13 +105,15 @@ pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &m
     let was = fields.get("was").and_then(|field| field.name("stage", findings));
     let time = fields.get("time").filter(|_| matches!(word, "source" | "table"));
     let time = time.and_then(|field| mapping::expression(&field, findings));
+    let ttl = fields.get("ttl").filter(|_| matches!(word, "table" | "to_table" | "aggregate"));
+    let ttl = ttl.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
     let headers = fields.get("headers").filter(|_| word == "sink");
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
     // The aggregate functions of a cogroup refer to its input stages by name, so pass those stages along.
     let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
     let operation = self::operation(&fields, (&operation, members), output, findings)?;
     let (result, is_untyped) = (output.result.take(), output.is_untyped(declared));
-    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers, result, is_untyped })
+    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, ttl, headers, result, is_untyped })
 }
 
 /// The fields that name the input stages. `reader` is the stage's `cogroup` field if it has one, and otherwise its
@@ -229,6 +235,12 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
         "history" => {
             finding.note("`history` sets how long a versioned table retains old values.").help("remove `history`")
         }
+        "ttl" if operation_key == "global" => finding
+            .note("A global table has no event time, and always has the current rows of its topic.")
+            .help("remove `ttl`, and delete old rows with tombstones; or read the topic as a `table`"),
+        "ttl" => finding
+            .note("`ttl` sets how long a `table`, a `to_table` or an `aggregate` retains a row.")
+            .help("remove `ttl`, or move it to such a stage"),
         "time" => finding
             .note("The event time of a record is assigned where its topic is read.")
             .help("move `time` to the `source`"),

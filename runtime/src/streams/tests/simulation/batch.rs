@@ -35,6 +35,16 @@ pub(super) enum Operator {
     Lookup,
     /// As `Lookup`, with this grace period.
     DelayedLookup(i64),
+    /// As `Lookup`, in a table with this time to live.
+    ExpiringLookup(i64),
+    /// Sums with this time to live. It emits every sum, and the negative of a sum when that expires.
+    ExpiringSum(i64),
+}
+
+impl Operator {
+    pub(super) fn is_lookup(self) -> bool {
+        matches!(self, Self::Lookup | Self::DelayedLookup(_) | Self::ExpiringLookup(_))
+    }
 }
 
 /// A time zone whose clocks skip a second soon after the first record, and later repeat one.
@@ -122,6 +132,23 @@ fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)
         Operator::Lookup | Operator::DelayedLookup(_) => {
             let found = |event: &Event| row(side.iter().rfind(|latest| latest.time <= event.time)?.value);
             own.iter().map(|event| (event.time, mixed(event.value, found(event).unwrap_or(-1)))).collect()
+        }
+        Operator::ExpiringLookup(ttl) => {
+            let latest = |event: &Event| side.iter().rfind(|row| (0..ttl).contains(&(event.time - row.time)));
+            let found = |event: &Event| row(latest(event)?.value);
+            own.iter().map(|event| (event.time, mixed(event.value, found(event).unwrap_or(-1)))).collect()
+        }
+        Operator::ExpiringSum(ttl) => {
+            let mut emitted = Vec::new();
+            for life in own.chunk_by(|earlier, later| later.time - earlier.time < ttl) {
+                let mut sum = 0_i64;
+                for event in life {
+                    sum = sum.wrapping_add(event.value);
+                    emitted.push((event.time, sum));
+                }
+                emitted.push((life[life.len() - 1].time + ttl, sum.wrapping_neg()));
+            }
+            emitted
         }
         Operator::Join { before, after, is_left, is_right } => {
             let matches = |left: &Event, right: &Event| (left.time - before..=left.time + after).contains(&right.time);

@@ -163,6 +163,28 @@ fn any_pipeline_beyond_the_limits_counts_all_its_losses() {
     });
 }
 
+/// A window counts the deletions too, so none may be late.
+#[test]
+fn any_pipeline_with_a_time_to_live_equals_its_batch_reference() {
+    use super::batch::Operator::{ExpiringLookup, ExpiringSum, Window};
+    let edit = |pipeline: &mut Pipeline| {
+        let (sum, window) = (ExpiringSum(120), Window { size: 200, every: 200 });
+        let (levels, side) = match (pipeline.levels.len(), pipeline.levels[0].len()) {
+            (2, 0) => (vec![vec![], vec![sum], vec![window]], None),
+            (2, _) => (vec![vec![sum], vec![window]], None),
+            (_, 0) => (vec![vec![], vec![ExpiringLookup(150), sum], vec![window]], Some((1, Side::Repartitioned))),
+            _ => (vec![vec![ExpiringLookup(150)], vec![sum, window]], Some((0, Side::Direct))),
+        };
+        *pipeline = Pipeline { levels, side, has_watermarks: true, ..Pipeline::default() };
+    };
+    with_seeds(FLOWS, |seed| {
+        engine::IS_ON_DISK.set(seed % 2 == 1);
+        let outcome = simulate(seed, Limits::Respected, edit);
+        assert!(!outcome.has_drops(), "{:?} has dropped records", outcome.pipeline);
+        outcome.assert_results();
+    });
+}
+
 #[test]
 fn partial_aggregates_of_tumbling_windows_lose_only_the_late_records() {
     let edit = |pipeline: &mut Pipeline| {

@@ -102,6 +102,20 @@ fn a_table_on_disk_equals_one_in_memory() {
 }
 
 #[test]
+fn a_table_with_a_time_to_live_on_disk_equals_one_in_memory() {
+    let apply = |table: &mut Expiring<Table<Utf8, i64>>, key: &str, time, number| {
+        table.advance(time);
+        let expired = text(std::iter::from_fn(|| table.next_due().map(|key| (table.expire(&key, time), key))));
+        let changed = match number {
+            0..3 => text([table.change(key, time, Some(number).filter(|number| *number > 1))]),
+            _ => text([table.update(key, time, sum(number))]),
+        };
+        [expired, changed, text(table.due())].concat()
+    };
+    compare("expiring", || Expiring::new(Table::new(1), 40), apply, rows);
+}
+
+#[test]
 fn a_versioned_table_on_disk_equals_one_in_memory() {
     let apply = |table: &mut VersionedTable<Utf8, i64>, key: &str, time, number| match number {
         0..6 => text(table.change(key, time, Some(number).filter(|number| *number > 1))),

@@ -50,6 +50,8 @@ enum Stage {
     Join(Box<StreamJoin<Utf8, i64, i64>>),
     Lookup(Table<Utf8, i64>),
     DelayedLookup(Box<StreamJoin<Utf8, i64, ()>>, VersionedTable<Utf8, i64>),
+    ExpiringLookup(Expiring<Table<Utf8, i64>>),
+    ExpiringSum(Expiring<Table<Utf8, i64>>),
 }
 
 /// The state of sub-topology `L`.
@@ -74,6 +76,8 @@ impl<const L: usize> State for Level<L> {
             Operator::Dedupe(within) => Stage::Dedupe(Deduplicate::new(1, within)),
             Operator::Timeout(wait) => Stage::Timeout(Timers::new(1), wait),
             Operator::Lookup => Stage::Lookup(Table::new(1)),
+            Operator::ExpiringLookup(ttl) => Stage::ExpiringLookup(Expiring::new(Table::new(1), ttl)),
+            Operator::ExpiringSum(ttl) => Stage::ExpiringSum(Expiring::new(Table::new(1), ttl)),
             Operator::Join { before, after, is_left, is_right } => {
                 let kind = [Join::Inner, Join::Left, Join::Outer][usize::from(is_left) + usize::from(is_right)];
                 Stage::Join(Box::new(StreamJoin::new(1, JoinWindow { before, after, grace }, kind)))
@@ -98,6 +102,7 @@ impl<const L: usize> State for Level<L> {
                 Stage::Timeout(store, _) => visit(changelog, store),
                 Stage::Join(store) => visit(changelog, &mut **store),
                 Stage::Lookup(store) => visit(changelog, store),
+                Stage::ExpiringLookup(store) | Stage::ExpiringSum(store) => visit(changelog, store),
                 Stage::DelayedLookup(buffer, rows) => {
                     rows.retain_since(buffer.earliest_left());
                     visit(changelog, &mut **buffer);
@@ -116,6 +121,11 @@ fn joined(pair: Joined<String, i64, i64>) -> Event {
 fn looked_up(due: impl Iterator<Item = Joined<String, i64, ()>>, rows: &mut VersionedTable<Utf8, i64>) -> Vec<Event> {
     due.map(|Joined { key, left, time, .. }| joined(Joined { right: rows.get(&key, time).copied(), key, left, time }))
         .collect()
+}
+
+/// Deletes the sum of a key if it has expired.
+fn expired(sums: &mut Expiring<Table<Utf8, i64>>, key: &str, time: i64) -> Option<Event> {
+    sums.expire(key, time).map(|(sum, time)| Event { time, key: key.to_owned(), value: sum.wrapping_neg() })
 }
 
 /// The result of a record that a join has just processed.
@@ -137,6 +147,16 @@ impl Stage {
             Self::Lookup(rows) => {
                 let value = mixed(event.value, rows.get(key).copied().unwrap_or(-1));
                 return Ok((vec![Event { value, ..event.clone() }], None));
+            }
+            // As a join of tables does, it relies on the watermark to have deleted the expired rows.
+            Self::ExpiringLookup(rows) => {
+                let value = mixed(event.value, rows.get(key, i64::MAX).copied().unwrap_or(-1));
+                return Ok((vec![Event { value, ..event.clone() }], None));
+            }
+            Self::ExpiringSum(sums) => {
+                let (before, value) = (expired(sums, key, time), *sums.update(key, time, add).0);
+                let events = [before, Some(Event { value, ..event.clone() }), expired(sums, key, i64::MIN)];
+                return Ok((events.into_iter().flatten().collect(), None));
             }
             Self::Join(join) => {
                 let pairs = join.left(key, time, event.value);
@@ -192,6 +212,11 @@ impl Stage {
                     timers.put(&due.key, turn);
                 }
                 return Ok(fired);
+            }
+            Self::ExpiringLookup(rows) | Self::ExpiringSum(rows) => {
+                let deleted =
+                    std::iter::from_fn(|| rows.next_due().and_then(|key| expired(rows, &key, time))).collect();
+                return Ok(if matches!(self, Self::ExpiringSum(_)) { deleted } else { Vec::new() });
             }
             Self::Filter(_) | Self::Dedupe(_) | Self::Lookup(_) => Vec::new(),
         };
@@ -310,6 +335,10 @@ impl<const L: usize> Level<L> {
                 rows.change(key, time, row(*value));
                 Ok(())
             }
+            Stage::ExpiringLookup(rows) => {
+                rows.change(key, time, row(*value));
+                Ok(())
+            }
             Stage::DelayedLookup(_, rows) => {
                 rows.change(key, time, row(*value));
                 Ok(())
@@ -336,8 +365,10 @@ impl<const L: usize> Level<L> {
                 let earlier = pipeline.levels[pipeline.processor_of(L).start..L].iter().flatten();
                 let earlier = earlier.chain(&pipeline.levels[L][..index]);
                 let delay = earlier.filter_map(|operator| pipeline.delay(L, *operator)).sum();
-                let (changelog, fire) =
-                    (Some(CHANGELOGS[L][index]), pipeline.delay(L, *operator).map(|_| fires[index]));
+                let is_table = matches!(operator, Operator::ExpiringLookup(_));
+                let inputs = if is_table { [inputs, &[pipeline.side_input().name()]].concat().leak() } else { inputs };
+                let fire = (is_table || pipeline.delay(L, *operator).is_some()).then_some(fires[index]);
+                let changelog = Some(CHANGELOGS[L][index]);
                 part = part.watermark(Watermark {
                     stage: NAMES[L][index],
                     changelog,
@@ -371,9 +402,7 @@ impl Pipeline {
 
     /// The stage of a sub-topology that has the second input.
     fn side_stage(&self, level: usize) -> Option<usize> {
-        self.levels[level].iter().position(|operator| {
-            matches!(operator, Operator::Join { .. } | Operator::Lookup | Operator::DelayedLookup(_))
-        })
+        self.levels[level].iter().position(|operator| matches!(operator, Operator::Join { .. }) || operator.is_lookup())
     }
 
     fn side_input(&self) -> Topic<Utf8, Long> {
@@ -451,6 +480,6 @@ fn with_levels(processor: Processor, pipeline: &Pipeline, levels: &Range<usize>)
         }
     }
     let mut operators = pipeline.levels[levels.clone()].iter().flatten();
-    let has_lookup = operators.any(|operator| matches!(operator, Operator::Lookup | Operator::DelayedLookup(_)));
+    let has_lookup = operators.any(|operator| operator.is_lookup());
     if has_lookup && pipeline.has_watermarks { processor.table_input(pipeline.side_input().name()) } else { processor }
 }

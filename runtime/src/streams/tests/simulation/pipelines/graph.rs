@@ -134,7 +134,7 @@ impl Pipeline {
             Operator::Join { before, after, is_left: true, .. } => Some(before.max(after) + self.grace(level)),
             Operator::Zoned(size) => Some(size + 1000 + self.grace(level)),
             Operator::DelayedLookup(grace) => Some(grace),
-            Operator::Timeout(_) => Some(0),
+            Operator::Timeout(_) | Operator::ExpiringSum(_) => Some(0),
             _ => None,
         }
     }
