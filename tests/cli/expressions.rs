@@ -116,6 +116,35 @@ fn an_inferred_type_can_change_behind_a_new_repartition_topic_and_is_in_no_packa
     binary::run(project.path(), &["lint", "--against", "HEAD"]).expect_code(0);
 }
 
+#[test]
+fn the_state_of_a_function_follows_its_expression() {
+    let flow = "      totals:\n        from: people\n        aggregate:\n          n: count()\n          \
+                twice: sum(score * 2) / count()\n          half: sum(score / 2) / count()\n";
+    for (old, new, dropped) in
+        [("          twice: sum(score * 2) / count()\n", "", 1), ("n: count()", "n: count() // all", 0)]
+    {
+        let project = people(2, "", flow);
+        commit_all(project.path());
+        edit(&project.path().join("topology.yaml"), old, new);
+        let found = Value::from(findings(&project, &["--against", "HEAD"], "flow::state")).to_string();
+        assert!(found.matches(": drop").count() == dropped && !found.contains("from now"), "{found}");
+    }
+}
+
+#[test]
+fn stored_ranks_are_not_compared_across_decimals_and_integers() {
+    for (old, new) in [("score * dec!(0.5)", "score + 0"), ("score + 0", "score * dec!(0.5)")] {
+        let flow = format!(
+            "      ranked: {{ from: people, map: {{ name: name, rank: {old} }} }}\n      \
+             best: {{ from: ranked, aggregate: 'max_by(name, rank)' }}\n"
+        );
+        let project = people(2, "", &flow);
+        commit_all(project.path());
+        edit(&project.path().join("topology.yaml"), old, new);
+        binary::run(project.path(), &["lint", "--against", "HEAD"]).expect_code(1);
+    }
+}
+
 /// Stored records and subjects depend on these names and numbers.
 #[test]
 fn inferred_names_and_field_numbers_are_stable() {

@@ -70,7 +70,17 @@ impl Accumulator {
     pub fn compares_like(&self, writer: &Self) -> Result<(), Mismatch> {
         for (own, other) in self.functions.iter().zip(&writer.functions) {
             let has_changed = |path: &&String| other.inputs.get(*path).is_some_and(|old| *old != own.inputs[*path]);
-            if let Some(path) = own.inputs.keys().find(has_changed) {
+            // Only a decimal has a scale, and its digits do not compare with those of an integer.
+            let scale = |inputs: &BTreeMap<String, String>, path: &str| {
+                inputs
+                    .get(&format!("{path}#unit"))
+                    .filter(|unit| unit.starts_with("scale ") && *unit != "scale 0")
+                    .cloned()
+            };
+            let is_rescaled = |path: &&String| {
+                other.inputs.contains_key(*path) && scale(&own.inputs, path) != scale(&other.inputs, path)
+            };
+            if let Some(path) = own.inputs.keys().find(|path| has_changed(path) || is_rescaled(path)) {
                 let path = path.split('#').next().unwrap_or_default().to_owned();
                 return Err(Mismatch::Input { function: own.name.clone(), path });
             }

@@ -7,25 +7,28 @@
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, Value};
 use topology::internal::ir::Topology;
 
-use crate::internal::crates::{library_crates, package_prefix};
+use crate::internal::crates::library_crates;
 
 const OVERFLOW_CHECKS: &str = "overflow-checks";
 
-const OVERFLOW_COMMENT: &str = "\n# In a flow, an integer overflow fails its record instead of wrapping around. `topology generate` lists the flows.\n";
+const OVERFLOW_COMMENT: &str = "\n# In a flow, an integer overflow fails its record instead of wrapping around.\n";
+
+/// Follows the entries that are removed with their processors.
+const MARK: &str = " # by `topology generate`";
 
 /// Enables overflow checks for the library of each processor in release builds, and forgets the libraries that are gone.
 /// The user's own choice of `overflow-checks` is preserved, and so is a file that cannot be parsed.
 pub fn with_overflow_checks(cargo_toml: &str, topology: &Topology) -> String {
     let libraries = topology.rust_libraries().zip(library_crates(topology));
-    let (flows, others): (Vec<_>, Vec<_>) = libraries.partition(|(service, _)| service.processor().is_some());
-    let prefix = format!("{}-", package_prefix(topology));
-    let is_gone =
-        |name: &str| name.starts_with(&prefix) && flows.iter().chain(&others).all(|(_, it)| it.library != name);
-    let flows: Vec<&str> = flows.iter().map(|(_, crates)| crates.library.as_str()).collect();
-    checked(cargo_toml, &flows, &is_gone).unwrap_or_else(|| cargo_toml.to_owned())
+    let flows = libraries.filter(|(service, _)| service.processor().is_some());
+    let flows: Vec<String> = flows.map(|(_, crates)| crates.library).collect();
+    match checked(cargo_toml, &flows) {
+        Some(text) if cargo_toml.contains("\r\n") => text.replace("\r\n", "\n").replace('\n', "\r\n"),
+        text => text.unwrap_or_else(|| cargo_toml.to_owned()),
+    }
 }
 
-fn checked(cargo_toml: &str, flows: &[&str], is_gone: &dyn Fn(&str) -> bool) -> Option<String> {
+fn checked(cargo_toml: &str, flows: &[String]) -> Option<String> {
     let mut document: DocumentMut = cargo_toml.parse().ok()?;
     document.get("workspace")?;
     let release = child(child(document.as_table_mut(), "profile")?, "release")?;
@@ -35,16 +38,20 @@ fn checked(cargo_toml: &str, flows: &[&str], is_gone: &dyn Fn(&str) -> bool) -> 
         table.decor_mut().set_prefix(OVERFLOW_COMMENT);
         table.into()
     });
+    // An inline table cannot contain comments.
+    let mark = if packages.is_table() { MARK } else { "" };
     let packages = packages.as_table_like_mut()?;
-    let is_ours = |it: &Item| it.as_inline_table().is_some_and(|it| it.len() == 1 && it.contains_key(OVERFLOW_CHECKS));
-    let gone = packages.iter().filter(|(name, settings)| is_gone(name) && is_ours(settings));
+    let is_ours = |settings: &Item| settings.to_string().trim() == format!("{{ {OVERFLOW_CHECKS} = true }}{MARK}");
+    let gone = packages.iter().filter(|(name, settings)| flows.iter().all(|flow| flow != name) && is_ours(settings));
     let gone: Vec<String> = gone.map(|(name, _)| name.to_owned()).collect();
     let mut is_changed = false;
     for name in gone {
         is_changed |= packages.remove(&name).is_some();
     }
     for flow in flows.iter().filter(|_| !has_own_choice) {
-        let settings = packages.entry(flow).or_insert(Item::Value(InlineTable::new().into())).as_table_like_mut()?;
+        let settings =
+            packages.entry(flow).or_insert_with(|| Value::from(InlineTable::new()).decorated(" ", mark).into());
+        let settings = settings.as_table_like_mut()?;
         if !settings.contains_key(OVERFLOW_CHECKS) {
             settings.insert(OVERFLOW_CHECKS, toml_edit::value(true));
             is_changed = true;
@@ -95,22 +102,23 @@ mod tests {
 
     #[test]
     fn overflow_checks_follow_the_flows_and_respect_the_users_choice() {
-        let is_gone = |name: &str| name == "shop-old";
-        let old = "[workspace]\n\n[profile.dev]\ndebug = 1 # mine\n";
-        let new = checked(old, &["shop-old"], &|_| false).unwrap();
-        assert!(new.starts_with(old), "{new}");
-        assert!(new.ends_with("\n[profile.release.package]\nshop-old = { overflow-checks = true }\n"), "{new}");
-        assert_eq!(checked(&new, &["shop-old"], &|_| false), None);
-        assert_eq!(checked(&new, &["shop-new"], &is_gone), Some(new.replace("shop-old", "shop-new")));
-        let tuned =
-            checked("[workspace]\n[profile.release.package.shop-new]\nopt-level = 2\n", &["shop-new"], &is_gone);
+        let (old_flow, new_flow) = (["shop-old".to_owned()], ["shop-new".to_owned()]);
+        let old = "[workspace]\n\n[profile.release.package]\nshop-mine = { overflow-checks = true } # mine\n";
+        let new = checked(old, &old_flow).unwrap();
+        assert_eq!(new, format!("{old}shop-old = {{ overflow-checks = true }} # by `topology generate`\n"));
+        assert_eq!(checked(&new, &old_flow), None);
+        assert_eq!(checked(&new, &new_flow), Some(new.replace("shop-old", "shop-new")));
+        let tuned = checked("[workspace]\n[profile.release.package.shop-new]\nopt-level = 2\n", &new_flow);
         assert!(tuned.unwrap().ends_with("opt-level = 2\noverflow-checks = true\n"));
-        for own in
-            ["profile.release.overflow-checks = true", "profile.release.package.shop-new.overflow-checks = false"]
-        {
-            assert_eq!(checked(&format!("{own}\n[workspace]\n"), &["shop-new"], &is_gone), None);
+        for own in ["release.overflow-checks = true", "release.package.shop-new.overflow-checks = false"] {
+            assert_eq!(checked(&format!("[profile]\n{own}\n[workspace]\n"), &new_flow), None);
         }
-        assert_eq!(checked(old, &[], &is_gone), None);
+        for other in ["profile = { release = { lto = true } }", "profile.release.package = {}"] {
+            let text = checked(&format!("{other}\n[workspace]\n"), &new_flow).unwrap();
+            assert_eq!(checked(&text, &new_flow), None, "{text}");
+            assert!(text.parse::<toml_edit::DocumentMut>().is_ok() && text.contains("shop-new"), "{text}");
+        }
+        assert_eq!(checked("[workspace]\n", &[]), None);
     }
 
     #[test]

@@ -31,10 +31,11 @@ pub(super) fn converted(names: &Names<'_>, site: &Site<'_>, (typed, is_path): (&
         }
         _ => return value,
     };
-    let is_exact = target.as_ref().is_some_and(|target| typed.is_exactly(&Type::from(target), is_path));
+    let is_exact = target.as_ref().is_some_and(|target| typed.is_exactly(&Type::from(target), &value, is_path));
     let value = if is_exact { value } else { into_field(&value, &written) };
-    match target.as_ref().and_then(digits).filter(|_| !(is_exact && is_path)) {
-        Some([precision, scale]) => {
+    match target.as_ref().and_then(digits).filter(|[most, _]| !(is_exact && is_path && typed.has_at_most(*most))) {
+        Some(digits) => {
+            let [precision, scale] = digits.map(Literal::u32_unsuffixed);
             parse_quote!(::topology_runtime::expression::with_precision::<#scale, _>(#precision, #value))
         }
         None => value,
@@ -46,12 +47,10 @@ fn into_field(value: &Expr, field: &TokenStream) -> Expr {
 }
 
 /// The precision and the scale of a decimal field, if a value can exceed that precision.
-fn digits(field: &RustType) -> Option<[Literal; 2]> {
+fn digits(field: &RustType) -> Option<[u32; 2]> {
     match field {
         RustType::Option(inner, _) => digits(inner),
-        RustType::Logical(Logical::Decimal { precision: precision @ ..=38, scale }) => {
-            Some([*precision, *scale].map(Literal::u32_unsuffixed))
-        }
+        RustType::Logical(Logical::Decimal { precision: precision @ ..=38, scale }) => Some([*precision, *scale]),
         _ => None,
     }
 }

@@ -22,7 +22,7 @@ use crate::internal::ir::{
     Operation, Payload, Processor, SchemaDraft, SchemaId, Service, Side, Stage, StageId, Topology,
 };
 use crate::internal::rust::checked_types;
-use crate::internal::typing::{Named, ProcessorScope, Record, SchemaText, Type, Types, Unrepresentable};
+use crate::internal::typing::{Member, Named, ProcessorScope, Record, SchemaText, Type, Types, Unrepresentable};
 use crate::name::SchemaName;
 use crate::rule::UNINFERRED;
 use crate::source::{Location, Spanned};
@@ -142,6 +142,7 @@ impl Flow<'_> {
             }
             Shape::Fields(members) => {
                 let format = members.iter().find_map(|member| member.value.format()).unwrap_or(Format::Avro);
+                let members = in_format(format, members);
                 let text = writer.record(format, &members).map_err(|field| self.unrepresentable(format, &field))?;
                 let record = Record { full_name: Some(format!("{NAMESPACE}.{name}")), name: name.clone(), members };
                 (Type::Named(Named::Record(Arc::new(record))), format, text)
@@ -157,7 +158,13 @@ impl Flow<'_> {
             Format::Protobuf => "proto",
             Format::Json => "json",
         };
-        let path = format!("/{NAMESPACE}_{}.{extension}", snake_case(&name));
+        let stem = format!("/{NAMESPACE}_{}.", snake_case(&name));
+        if let Some(other) = plan.schemas.iter().find(|other| other.path.starts_with(&stem)) {
+            let finding = Diagnostic::error(UNINFERRED, format!("two inferred types would have the name `{name}`"));
+            let finding = finding.label(stage.declared, "the type of this stage").label(other.location, "and this one");
+            return Err(Box::new(finding.help("rename one of the stages")));
+        }
+        let path = stem + extension;
         plan.schemas.push(InferredSchema { name: schema.clone(), path, text, location: shape.location });
         Ok((found, PlannedType::Schema(schema)))
     }
@@ -193,8 +200,8 @@ impl Flow<'_> {
         let namespace = self.topology.name.value.as_str().replace('-', "_");
         let writer = SchemaText { types, path, namespace: &namespace, name: &name };
         let mut members = match shape.map(|shape| shape.value) {
-            Some(Shape::Fields(members)) => members,
-            Some(Shape::Whole(record)) => types.members(&record),
+            Some(Shape::Fields(members)) => in_format(format, members),
+            Some(Shape::Whole(record)) => in_format(format, types.members(&record)),
             None => Vec::new(),
         };
         // A contract must not change with an inferred type.
@@ -221,6 +228,11 @@ impl Flow<'_> {
         let label = format!("this is {}", self.scope.types.describe(&field.value));
         Box::new(finding.label(field.location.unwrap_or(self.service.declared), label))
     }
+}
+
+fn in_format(format: Format, members: Vec<Member>) -> Vec<Member> {
+    let widened = |member: Member| Member { value: member.value.in_json(), ..member };
+    if format == Format::Json { members.into_iter().map(widened).collect() } else { members }
 }
 
 fn no_schema(stage: &Stage, described: &str, location: Location) -> Diagnostic {

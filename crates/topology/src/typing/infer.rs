@@ -23,6 +23,7 @@ pub struct Typed {
     /// The types by the byte ranges of their expressions.
     parts: BTreeMap<(usize, usize), Type>,
     whole: Type,
+    has_open_fold: bool,
 }
 
 pub(super) struct Infer<'i> {
@@ -35,6 +36,8 @@ pub(super) struct Infer<'i> {
     closures: usize,
     /// Whether a `?` can end the expression with `None`.
     may_exit: bool,
+    /// Whether a `fold` has an initial value such as `0` or `None`, whose type follows from the expected one.
+    pub(super) has_open_fold: bool,
     parts: BTreeMap<(usize, usize), Type>,
 }
 
@@ -42,10 +45,10 @@ impl Typed {
     /// Infers the types of an expression that was parsed from its text.
     pub fn new(syntax: &Expr, scope: &Scope<'_>) -> Self {
         let (locals, shadowed, parts) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
-        let mut infer = Infer { scope, locals, shadowed, closures: 0, may_exit: false, parts };
+        let mut infer = Infer { scope, locals, shadowed, closures: 0, may_exit: false, has_open_fold: false, parts };
         let whole = infer.expression(syntax);
         let whole = if infer.may_exit && !whole.is_nullable() { whole.optional() } else { whole };
-        Self { parts: infer.parts, whole }
+        Self { parts: infer.parts, whole, has_open_fold: infer.has_open_fold }
     }
 
     /// The type of the expression's result.
@@ -59,10 +62,17 @@ impl Typed {
         self.parts.get(&(range.start, range.end)).unwrap_or(&Type::Unknown)
     }
 
-    /// Whether the result certainly has this type, and needs no conversion. Only a path is never borrowed.
-    pub fn is_exactly(&self, field: &Type, is_path: bool) -> bool {
+    /// Whether the expression `syntax` needs no conversion to this type: because it certainly has the type and is not
+    /// borrowed, or because the compiler can infer its type only from that of the field.
+    pub fn is_exactly(&self, field: &Type, syntax: &Expr, is_path: bool) -> bool {
         let is_scalar = field.is_integer() || field.is_float() || matches!(field, Type::Bool | Type::Logical(_));
-        self.whole.may_be(field) && (is_scalar || is_path) && *self.whole.not_null() != Type::Unknown
+        let is_owned = is_path || (is_scalar && matches!(syntax, Expr::Lit(_) | Expr::Binary(_) | Expr::Cast(_)));
+        self.whole.may_be(field) && (self.has_open_fold || (is_owned && *self.whole.not_null() != Type::Unknown))
+    }
+
+    /// Whether the result is a decimal with at most this many digits.
+    pub fn has_at_most(&self, digits: u32) -> bool {
+        matches!(self.whole.not_null(), Type::Logical(Logical::Decimal { precision, .. }) if *precision <= digits)
     }
 
     /// Whether the argument of an aggregate function converts to its result as to a field, and not with `Into`.
@@ -135,6 +145,7 @@ impl<'i> Infer<'i> {
                 self.closure(syntax, &Type::Unknown);
                 Type::Unknown
             }
+            Expr::Tuple(tuple) if tuple.elems.is_empty() => Type::Unit,
             Expr::Tuple(tuple) => Type::Tuple(tuple.elems.iter().map(|part| self.expression(part)).collect()),
             Expr::Cast(cast) => {
                 self.expression(&cast.expr);

@@ -33,6 +33,8 @@ impl Infer<'_> {
             _ => Type::Unknown,
         };
         let call = Call { name: &name, arguments, generic };
+        self.has_open_fold |= name.ends_with("fold")
+            && matches!(call.argument(0).not_null(), Type::Integer | Type::Float | Type::Unknown | Type::Tuple(_));
         let known = match receiver {
             _ if ["clone", "to_owned"].contains(&call.name) => Some(receiver),
             Type::Option(inner) => call.of_option(*inner),

@@ -179,6 +179,16 @@ impl Type {
         })
     }
 
+    /// The type of a JSON property that holds such values.
+    pub(crate) fn in_json(self) -> Self {
+        match self {
+            Self::I32 => Self::I64,
+            Self::F32 => Self::F64,
+            Self::Option(inner) => inner.in_json().optional(),
+            other => other,
+        }
+    }
+
     /// The type of two values that Rust requires to have the same type, such as the branches of an `if`.
     pub(crate) fn unify(self, other: Self) -> Self {
         match (self, other) {
@@ -187,7 +197,12 @@ impl Type {
             }
             (Self::Option(one), Self::Option(other)) => one.unify(*other).optional(),
             (Self::Vec(one), Self::Vec(other)) => one.unify(*other).list(),
-            (one @ Self::Logical(Logical::Decimal { scale, .. }), other) if one != other => Self::decimal(scale),
+            (one @ Self::Logical(Logical::Decimal { scale, .. }), other)
+            | (other, one @ Self::Logical(Logical::Decimal { scale, .. }))
+                if one != other =>
+            {
+                Self::decimal(scale)
+            }
             (Self::Unknown, known) | (known, Self::Unknown) => known,
             (Self::Integer | Self::Float, known) | (known, _) => known,
         }

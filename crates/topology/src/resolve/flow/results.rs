@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use codec::state_identity::{digest, tokens};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 use super::super::fields::{Field, Fields};
@@ -17,6 +18,9 @@ use crate::findings::Findings;
 use crate::internal::ir::{Function, Operation, Outcome, Payload, Results};
 use crate::source::Spanned;
 use crate::syntax::Value;
+
+/// The variables that a field of the aggregation must not hide from its `map`.
+const VARIABLES: [&str; 5] = ["key", "event", "window", "settings", "event_time"];
 
 /// The name of the `map` of an aggregation.
 pub(super) fn stage_name(aggregation: &str) -> String {
@@ -41,8 +45,7 @@ struct Finder<'f> {
 pub(super) fn are_computed<'t>(operation: &Field<'t>, output: &Output<'_, 't>, members: &[String]) -> bool {
     let finder = Finder { owner: output.owner, members };
     expressions(operation, output).iter().any(|(_, expression)| {
-        let is_inner =
-            |range: &Range<usize>| expression.text[range.clone()].ends_with(')') && !is_whole(expression, range);
+        let is_inner = |range: &Range<usize>| is_call(expression, range) && !is_whole(expression, range);
         finder.parts(expression).iter().any(is_inner)
     })
 }
@@ -61,8 +64,14 @@ fn expressions<'t>(operation: &Field<'t>, output: &Output<'_, 't>) -> Vec<(Optio
     entries.iter().filter_map(read).collect()
 }
 
+/// Whether only comments and spaces are outside this range.
 fn is_whole(expression: &Expression, range: &Range<usize>) -> bool {
-    expression.text[range.clone()] == *expression.text.trim()
+    let is_blank = |text: &str| text.parse::<TokenStream>().is_ok_and(|tokens| tokens.is_empty());
+    is_blank(&expression.text[..range.start]) && is_blank(&expression.text[range.end..])
+}
+
+fn is_call(expression: &Expression, range: &Range<usize>) -> bool {
+    expression.text[range.clone()].ends_with(')')
 }
 
 /// Returns the results and the type of the aggregation, and leaves its `map` in `output`.
@@ -74,16 +83,19 @@ pub(super) fn resolve<'t>(
 ) -> Option<(Results, Spanned<Payload>)> {
     let (finder, written) = (Finder { owner: output.owner, members }, expressions(operation, output));
     // A field that is a function keeps its name, and so its state when arithmetic is added to another field.
-    let is_function = |expression: &Expression| matches!(&finder.parts(expression)[..], [only] if is_whole(expression, only) && expression.text.ends_with(')'));
-    let named = written.iter().filter(|(_, expression)| is_function(expression));
+    let function_of = |expression: &Expression| match &finder.parts(expression)[..] {
+        [only] if is_whole(expression, only) && is_call(expression, only) => Some(expression.part(only.clone())),
+        _ => None,
+    };
+    let named = written.iter().filter_map(|(field, expression)| Some((field.clone()?, function_of(expression)?)));
     let mut parts: Vec<(Spanned<String>, Expression)> =
-        named.filter_map(|(field, expression)| Some((field.clone()?, expression.clone()))).collect();
+        named.filter(|(field, _)| !VARIABLES.contains(&snake_case(&field.value).as_str())).collect();
     let replace = |entry: &Field<'t>, findings: &mut Findings| {
         let expression = mapping::expression(entry, findings)?;
         let mut replaced = expression.clone();
         let mut names = Vec::new();
         for range in finder.parts(&expression) {
-            names.push((variable(expression.part(range.clone()), &mut parts), range));
+            names.push((variable(&expression.part(range.clone()), &mut parts), range));
         }
         // Spaces keep the rest of the expression at its positions, for the locations of findings.
         for (name, range) in names.into_iter().rev() {
@@ -102,16 +114,19 @@ pub(super) fn resolve<'t>(
 }
 
 /// The variable for a part of an expression. Adds a field for it, unless one has the same expression.
-fn variable(part: Expression, parts: &mut Vec<(Spanned<String>, Expression)>) -> String {
-    let tokens = |expression: &Expression| expression.text.parse::<TokenStream>().ok().map(|tokens| tokens.to_string());
-    let name = parts.iter().find(|(_, known)| tokens(known) == tokens(&part)).map(|(name, _)| name.value.clone());
+///
+/// State is matched by the names of fields. So a name depends only on the expression, and differs for different ones.
+fn variable(part: &Expression, parts: &mut Vec<(Spanned<String>, Expression)>) -> String {
+    let own = tokens(&part.text);
+    let name = parts.iter().find(|(_, known)| tokens(&known.text) == own).map(|(name, _)| name.value.clone());
     let name = name.unwrap_or_else(|| {
-        let words = part.text.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        let base = snake_case(&words.collect::<Vec<_>>().join("_").to_ascii_lowercase());
-        let is_free = |name: &String| parts.iter().all(|(known, _)| snake_case(&known.value) != *name);
-        let numbered = (2..parts.len() + 3).map(|number| format!("{base}_{number}"));
-        let name = [base.clone()].into_iter().chain(numbered).find(is_free).unwrap_or(base);
-        parts.push((Spanned::new(name.clone(), part.location), part));
+        let words: Vec<&str> = own.iter().copied().filter(|it| it.starts_with(char::is_alphabetic)).collect();
+        let base = words.join("_").replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_lowercase();
+        // Such as `count()`, `sum(price)` or `window.start`.
+        let is_simple = own.len() <= 4 && own.len() - words.len() <= 2 && words.iter().all(|it| base.contains(it));
+        let is_free = parts.iter().all(|(known, _)| snake_case(&known.value) != snake_case(&base));
+        let name = if is_simple && is_free { base } else { format!("{base}_{}", &digest(&own)[..6]) };
+        parts.push((Spanned::new(name.clone(), part.location), part.clone()));
         name
     });
     snake_case(&name)

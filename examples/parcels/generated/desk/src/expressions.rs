@@ -56,7 +56,11 @@ pub(crate) fn stage_sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
         "the field `at` of stage `sent`",
     );
     let at = &event.at;
-    TimestampMillis(at.as_ref().map_or(0, |at| at.seconds * 1_000))
+    ::topology_runtime::expression::Computed::<
+        _,
+        TimestampMillis,
+    >::new(TimestampMillis(at.as_ref().map_or(0, |at| at.seconds * 1_000)))
+        .into_field()
 }
 
 /// The field `parcel` of stage `told`.
@@ -177,5 +181,6 @@ pub(crate) fn stage_claim_voucher(key: &Parcel, event: &Complaint) -> bool {
         "the field `voucher` of stage `claim`",
     );
     let value = event.value;
-    value.is_none()
+    ::topology_runtime::expression::Computed::<_, bool>::new(value.is_none())
+        .into_field()
 }

@@ -14,6 +14,7 @@
 
 use crate::events::*;
 use crate::functions::*;
+use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The key of stage `by-article`.
 pub(crate) fn stage_by_article(
@@ -41,7 +42,8 @@ pub(crate) fn stage_missing(key: &str, event: &Stock) -> i64 {
         "the map of stage `missing`",
     );
     let pieces = event.pieces;
-    (20 - pieces).max(0)
+    ::topology_runtime::expression::Computed::<_, i64>::new((20 - pieces).max(0))
+        .into_field()
 }
 
 /// The process of stage `overdue`.

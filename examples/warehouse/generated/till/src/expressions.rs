@@ -14,13 +14,15 @@
 
 use crate::events::*;
 use crate::functions::*;
+use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The map of stage `paid`.
 pub(crate) fn stage_paid(key: &str, event: i64, other: i64) -> i64 {
     let _evaluating = ::topology_runtime::expression::Evaluating(
         "the map of stage `paid`",
     );
-    total(event, other)
+    ::topology_runtime::expression::Computed::<_, i64>::new(total(event, other))
+        .into_field()
 }
 
 /// The map of stage `named`.
