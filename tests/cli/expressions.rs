@@ -121,7 +121,7 @@ fn the_state_of_a_function_follows_its_expression() {
     let flow = "      totals:\n        from: people\n        aggregate:\n          n: count()\n          \
                 twice: sum(score * 2) / count()\n          half: sum(score / 2) / count()\n";
     for (old, new, dropped) in
-        [("          twice: sum(score * 2) / count()\n", "", 1), ("n: count()", "n: count() // all", 0)]
+        [("          twice: sum(score * 2) / count()\n", "", 2), ("n: count()", "n: count() // all", 0)]
     {
         let project = people(2, "", flow);
         commit_all(project.path());
@@ -129,6 +129,23 @@ fn the_state_of_a_function_follows_its_expression() {
         let found = Value::from(findings(&project, &["--against", "HEAD"], "flow::state")).to_string();
         assert!(found.matches(": drop").count() == dropped && !found.contains("from now"), "{found}");
     }
+}
+
+#[test]
+fn the_functions_of_one_field_start_empty_together_and_findings_show_their_text() {
+    let project =
+        people(2, "", "      totals: { from: people, aggregate: { n: count(), mean: sum(score) / count() } }\n");
+    let manifest = project.path().join("topology.yaml");
+    commit_all(project.path());
+    edit(&manifest, "sum(score)", "sum(score.abs())");
+    let found = Value::from(findings(&project, &["--against", "HEAD"], "flow::state")).to_string();
+    assert!(found.matches("starts empty").count() == 2 && found.contains("n: keep"), "{found}");
+
+    edit(&manifest, "sum(score.abs()) / count()", "max(age) - min(age)");
+    let fix = "max(age).zip(min(age)).map(|(value, left)| value - left)";
+    assert_contains(&Value::from(findings(&project, &[], "expression::")).to_string(), &[fix]);
+    edit(&manifest, "max(age) - min(age)", &format!("'{fix}'"));
+    binary::run(project.path(), &["lint"]).expect_code(0);
 }
 
 #[test]

@@ -66,6 +66,7 @@ proptest! {
         }
         let product = &one * &other;
         assert_exact(|| left * right, &product, !fits(&product, left.scale() + right.scale()));
+        prop_assert_eq!(Some(left.to_f64().to_bits()), left.to_string().parse().ok().map(f64::to_bits));
         prop_assert_eq!(left.cmp(&right), one.cmp(&other));
         prop_assert_eq!(left.to_string().parse::<BigDecimal>().ok(), Some(one));
     }

@@ -130,6 +130,10 @@ impl AnyDecimal {
 
     /// The nearest floating-point number.
     pub fn to_f64(self) -> f64 {
+        // Both operands are exact, so the division rounds once.
+        if let (Ok(small), ..=9) = (i32::try_from(self.unscaled), self.scale) {
+            return f64::from(small) / f64::from(10_u32.pow(self.scale));
+        }
         format!("{}e-{}", self.unscaled, self.scale).parse().expect("it is a number with an exponent")
     }
 

@@ -145,7 +145,7 @@ fn function(
     let unwrapped = conversion::unwrapped_variables(names, site, &used);
     let evaluating = (!is_path && !matches!(expression, Expr::Lit(_))).then(|| {
         let title = &site.title;
-        quote!(let _evaluating = ::topology_runtime::expression::Evaluating(#title);)
+        quote!(let _evaluating = ::topology_runtime::expression::evaluating(#title);)
     });
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
@@ -299,7 +299,7 @@ fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
         ReturnKind::Name | ReturnKind::Header | ReturnKind::Values(Payload::String | Payload::Bytes) => true,
         _ => false,
     };
-    if is_field_path(&expression) {
+    if is_field_path(&expression) || syntax::is_field_of_attempt(&expression) {
         return parse_quote!(#expression.clone());
     }
     let copy = bare_name(&expression).filter(|_| !takes_borrowed).and_then(|name| copy(names, site, &name));

@@ -23,6 +23,13 @@ pub(super) fn is_field_path(expression: &Expr) -> bool {
     matches!(field.member, Member::Named(_)) && (bare_name(&field.base).is_some() || is_field_path(&field.base))
 }
 
+/// Whether an expression is a field of a nullable record, as in `address?.town`, after `?` has been rewritten.
+pub(super) fn is_field_of_attempt(expression: &Expr) -> bool {
+    let Expr::Field(field) = expression else { return false };
+    matches!(&*field.base, Expr::Macro(called) if called.mac.path.leading_colon.is_some())
+        || is_field_of_attempt(&field.base)
+}
+
 /// Whether an expression is a variable or one of its fields.
 pub(super) fn is_path(expression: &Expr) -> bool {
     bare_name(expression).is_some() || is_field_path(expression)

@@ -78,13 +78,14 @@ pub fn is_same(one: &Value, other: &Value) -> bool {
         (Value::Array(one), Value::Array(other)) => {
             one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
         }
-        (Value::Object(one), Value::Object(other)) => one.len() == other.len() && has_members(one, other),
+        (Value::Object(one), Value::Object(other)) => has_members(one, other) && has_members(other, one),
         _ => one == other,
     }
 }
 
+/// A JSON property that is absent counts as null, because generated types omit an optional null.
 fn has_members(one: &Map<String, Value>, other: &Map<String, Value>) -> bool {
-    one.iter().all(|(name, value)| other.get(name).is_some_and(|other| is_same(value, other)))
+    one.iter().all(|(name, value)| other.get(name).map_or(value.is_null(), |other| is_same(value, other)))
 }
 
 #[cfg(test)]

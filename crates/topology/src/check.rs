@@ -4,13 +4,15 @@ mod quiet;
 mod suggested;
 
 use crate::allowance;
+use crate::case::snake_case;
 use crate::diagnostic::Diagnostic;
 use crate::internal::compatibility;
-use crate::internal::ir::Date;
+use crate::internal::ir::{Date, Operation, Topology};
 use crate::internal::load::Loaded;
 use crate::levels::with_levels;
 use crate::lint::{depends_on_grants, lint_on};
 use crate::rule::schema_codes;
+use crate::source::Sources;
 
 /// Returns all findings about a manifest, in source order. The expiry dates of policy exemptions are ignored.
 pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
@@ -48,9 +50,30 @@ pub fn check_without_levels(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnos
     quiet::remove(topology, &loaded.sources, &mut findings);
     topology.damage.blame_untyped_tables(&mut findings);
     topology.damage.blame_expressions(&mut findings);
+    name_functions(topology, &loaded.sources, &mut findings);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);
     }
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings
+}
+
+/// Replaces the derived names of aggregate functions inside an expression with their text in the manifest.
+fn name_functions(topology: &Topology, sources: &Sources, findings: &mut [Diagnostic]) {
+    let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
+    let fields = stages.filter_map(|stage| match &stage.operation {
+        Operation::Aggregate(aggregate) => Some(aggregate.results.iter().filter_map(|(field, _)| field)),
+        _ => None,
+    });
+    for field in fields.flatten().filter(|field| !sources.slice(field.location).contains(&field.value)) {
+        let (name, text) = (snake_case(&field.value), sources.slice(field.location));
+        for finding in findings.iter_mut() {
+            finding.fix.take_if(|fix| fix.replacement.contains(&name));
+            for prose in
+                [Some(&mut finding.message), finding.help.as_mut(), finding.note.as_mut()].into_iter().flatten()
+            {
+                *prose = prose.replace(&name, text);
+            }
+        }
+    }
 }

@@ -108,8 +108,8 @@ pub fn findings(report: &Report, texts: Texts<'_>, audience: &Audience) -> Vec<D
             if let Some(help) = finding.help.as_mut().filter(|_| severity == Severity::Error && audience.is_one_flow())
             {
                 help.push_str(
-                    "; or, also for an inferred type, rename the stage that writes this repartition topic, and deploy \
-                     with `topology migrate`",
+                    ". For an inferred type, write `was` if its stage was renamed; otherwise rename the stage that \
+                     writes this repartition topic, and deploy with `topology migrate`",
                 );
             }
             findings.push(finding);

@@ -164,19 +164,13 @@ fn resolve_with(
     let keys = schemas_of(topics.iter().map(|topic| topic.key.value), &choices);
     assign_style(&mut contracts.schemas, json_types, &keys);
     let choices = RefCell::new(choices);
-    let scope = flow::Scope {
-        topology: &name.value,
-        contracts: &contracts,
-        topics: &topics,
-        declared: &declared,
-        choices: &choices,
-        outputs,
-    };
+    let (topology, declared) = (&name.value, &declared);
+    let scope = flow::Scope { topology, contracts: &contracts, topics: &topics, declared, choices: &choices, outputs };
     let services = Services::resolve(&roots, &scope, project, findings);
     let connectors =
-        Connectors::resolve((&connectors, &tables), (&declared, &services.declared), project.sources, findings);
+        Connectors::resolve((&connectors, &tables), (declared, &services.declared), project.sources, findings);
     let targets =
-        overrides::Targets { topics: &topics, topic_names: &declared, services: &services, connectors: &connectors };
+        overrides::Targets { topics: &topics, topic_names: declared, services: &services, connectors: &connectors };
     let (mut environments, indexes) = environment::resolve(&roots, &targets, name.location, project.sources, findings);
     let mut known = Environments { roots: &roots, list: &mut environments, names: &indexes };
     presence::resolve((&only_in, &services.only_in, &connectors.only_in), known.list, &indexes, findings);
@@ -185,14 +179,14 @@ fn resolve_with(
     let names = policy::Names {
         environments: &indexes,
         schemas: &contracts.declared,
-        topics: &declared,
+        topics: declared,
         services: &services.declared,
         connectors: &connectors.declared,
         principals: RefCell::default(),
     };
     let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
     let boundaries = delegation::resolve(&root, included, (project.sources, &indexes), findings);
-    let (access, all_access) = access::resolve(&mut known, &declared, project.sources, findings);
+    let (access, all_access) = access::resolve(&mut known, declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let package = package::resolve(&root, &contracts, &keys, findings);
     let contract::Contracts { mut schemas, files, avro, avro_files, .. } = contracts;

@@ -18,7 +18,13 @@ thread_local! {
 
 /// Names the expression in the error of its record, if it fails while this value exists.
 #[derive(Debug)]
-pub struct Evaluating(pub &'static str);
+pub struct Evaluating(&'static str);
+
+/// Begins the evaluation of the expression with this description.
+#[inline]
+pub fn evaluating(expression: &'static str) -> Evaluating {
+    Evaluating(expression)
+}
 
 /// The payload of the unwinding for an error that is no panic.
 pub(crate) struct ExpressionError(pub(crate) String);
@@ -78,6 +84,7 @@ pub trait Exit<R> {
 
 /// The exit for a `None`.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Null;
 
 /// The exit for an `Err`.

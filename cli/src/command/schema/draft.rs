@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use operate::internal::project::check_paths;
+use topology::internal::ir::Topology;
 use worktree::Files;
 
 use crate::command::Scope;
@@ -17,7 +18,7 @@ pub(super) fn run(scope: &Scope) -> Result<ExitStatus, Failure> {
     // A flow may read what another one writes, so a new file can make further drafts possible.
     let project = loop {
         let project = scope.global.project()?;
-        let drafts = project.topology.iter().flat_map(|topology| topology.schema_drafts());
+        let drafts = project.topology.iter().flat_map(Topology::schema_drafts);
         let mut texts = drafts.filter_map(|draft| Some((&draft.path, draft.text.as_ref().ok()?)));
         let Some((path, text)) = texts.find(|(path, _)| !written.contains(*path)) else { break project };
         check_paths(Files::of(&project.root), [path])?;
@@ -26,11 +27,15 @@ pub(super) fn run(scope: &Scope) -> Result<ExitStatus, Failure> {
         terminal.info(&format!("{:>12} {path}", "wrote"));
         written.insert(path.clone());
     };
-    let mut drafts = project.topology.iter().flat_map(|topology| topology.schema_drafts());
-    if let Some((draft, findings)) = drafts.find_map(|draft| Some((draft, draft.text.as_ref().err()?))) {
+    let drafts = project.topology.iter().flat_map(Topology::schema_drafts);
+    let mut failed = Vec::new();
+    for (draft, findings) in drafts.filter_map(|draft| Some((draft, draft.text.as_ref().err()?))) {
         terminal.findings(&project.sources, findings);
-        return Err(Failure::findings(format!("schema `{}` cannot be drafted", draft.name))
-            .help(format!("correct the stage and run the command again, or write `{}` yourself", draft.path)));
+        failed.push(format!("`{}`", draft.path));
+    }
+    if !failed.is_empty() {
+        return Err(Failure::findings(format!("{} cannot be drafted", failed.join(", ")))
+            .help("correct the stages and run the command again, or write the files yourself"));
     }
     project.checked(terminal)?;
     if written.is_empty() {

@@ -1,11 +1,11 @@
-//! Adapts `?` and the operators of decimals, where the function of an expression differs from plain Rust.
+//! Adapts `?` and decimals of different types, where the function of an expression differs from plain Rust.
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens as _, quote};
 use syn::visit_mut::{self, VisitMut};
 use syn::{Expr, parse_quote};
 use topology::internal::ir::Processor;
-use topology::internal::typing::{Typed, macro_arguments};
+use topology::internal::typing::{Type, Typed, macro_arguments};
 
 use super::site::ReturnKind;
 use crate::internal::services::flow::mentions;
@@ -32,10 +32,23 @@ impl VisitMut for Rewriter<'_> {
     fn visit_expr_mut(&mut self, expression: &mut Expr) {
         // The types are looked up by position, so this precedes any change of the operands.
         let needs_any_decimal = matches!(expression, Expr::Binary(binary) if self.typed.needs_any_decimal(binary));
+        let is_any = matches!(self.typed.of(expression), Type::AnyDecimal(_));
+        let is_mixed = |part: &&mut Expr| self.typed.of(part).not_null().is_exact();
+        let mixed: Vec<bool> =
+            if is_any { alternatives(expression).iter().map(is_mixed).collect() } else { Vec::new() };
         let is_boundary = usize::from(matches!(expression, Expr::Closure(_) | Expr::Async(_)));
         self.depth += is_boundary;
         visit_mut::visit_expr_mut(self, expression);
         self.depth -= is_boundary;
+        let is_optional = matches!(expression, Expr::MethodCall(call) if call.method == "unwrap_or");
+        for (position, (part, _)) in alternatives(expression).into_iter().zip(mixed).enumerate().filter(|(_, it)| it.1)
+        {
+            *part = if is_optional && position == 0 {
+                parse_quote!(#part.map(::topology_runtime::codec::AnyDecimal::from))
+            } else {
+                parse_quote!(::topology_runtime::codec::AnyDecimal::from(#part))
+            };
+        }
         match expression {
             Expr::Binary(syn::ExprBinary { left, .. }) if needs_any_decimal => {
                 **left = parse_quote!(::topology_runtime::codec::AnyDecimal::from(#left));
@@ -60,6 +73,34 @@ impl VisitMut for Rewriter<'_> {
     }
 
     fn visit_item_mut(&mut self, _: &mut syn::Item) {}
+}
+
+/// The parts of which one becomes the value of an expression, and for which Rust requires a common type.
+fn alternatives(expression: &mut Expr) -> Vec<&mut Expr> {
+    fn tail(block: &mut syn::Block) -> Option<&mut Expr> {
+        if let syn::Stmt::Expr(tail, None) = block.stmts.last_mut()? { Some(tail) } else { None }
+    }
+    match expression {
+        Expr::If(branch) => {
+            let others = branch.else_branch.iter_mut().flat_map(|(_, other)| match &mut **other {
+                Expr::Block(other) => Vec::from_iter(tail(&mut other.block)),
+                chained => alternatives(chained),
+            });
+            tail(&mut branch.then_branch).into_iter().chain(others).collect()
+        }
+        Expr::Match(choice) => choice.arms.iter_mut().map(|arm| &mut *arm.body).collect(),
+        Expr::MethodCall(call) if ["unwrap_or", "min", "max", "clamp"].iter().any(|name| call.method == name) => {
+            [&mut *call.receiver].into_iter().chain(&mut call.args).collect()
+        }
+        Expr::MethodCall(call) if call.method == "map_or" => {
+            let parts = call.args.iter_mut().map(|part| match part {
+                Expr::Closure(closure) => &mut *closure.body,
+                default => default,
+            });
+            parts.collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Imports the codec's items for decimals that an expression names, unless a schema or `functions` has such a name.

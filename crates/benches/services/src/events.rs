@@ -31,7 +31,7 @@ pub(crate) fn order(number: u32) -> Order {
 /// The filter and map that the processor `revenue` applies to an order.
 pub(crate) fn payment(order: Order) -> Option<Payment> {
     let Order { id, customer, region, status, amount, created_at, .. } = order;
-    (status == Status::Paid && amount.unscaled() > 0).then(|| Payment {
+    (status == Status::Paid && amount.unscaled() > 0).then_some(Payment {
         order_id: id,
         customer,
         region,

@@ -89,13 +89,11 @@ impl Flow<'_> {
         let is_first = !self.inferred.contains_key(&slot);
         if is_first && (required.is_none() || missing.is_some()) {
             let shape = self.shape(id, open, carried, &mut findings).filter(|_| findings.is_empty());
-            let found = match missing {
-                Some(schema) => (self.draft(schema, shape, std::mem::take(&mut findings), plan), None),
-                None => {
-                    let found =
-                        shape.and_then(|it| self.declare(stage, it, plan).map_err(|it| findings.push(*it)).ok());
-                    found.map_or((Type::Unknown, None), |(found, planned)| (found, Some(planned)))
-                }
+            let found = if let Some(schema) = missing {
+                (self.draft(schema, shape, std::mem::take(&mut findings), plan), None)
+            } else {
+                let found = shape.and_then(|it| self.declare(stage, it, plan).map_err(|it| findings.push(*it)).ok());
+                found.map_or((Type::Unknown, None), |(found, planned)| (found, Some(planned)))
             };
             self.inferred.insert(slot, found);
         }

@@ -57,7 +57,7 @@ impl Typed {
     }
 
     /// The type of a subexpression.
-    pub(crate) fn of(&self, part: &Expr) -> &Type {
+    pub fn of(&self, part: &Expr) -> &Type {
         let range = part.span().byte_range();
         self.parts.get(&(range.start, range.end)).unwrap_or(&Type::Unknown)
     }
@@ -91,9 +91,7 @@ impl Typed {
 }
 
 fn needs_any_decimal(operator: &BinOp, left: &Type, right: &Type) -> bool {
-    let is_exact = |operand: &Type| operand.is_decimal() || operand.is_integer();
-    let is_mixed = is_exact(left) && is_exact(right) && (left.is_decimal() || right.is_decimal());
-    if !is_mixed || left.may_be(right) || matches!(left, Type::AnyDecimal(_)) {
+    if !left.is_mixed_with(right) || matches!(left, Type::AnyDecimal(_)) {
         return false;
     }
     match operator {
@@ -400,9 +398,8 @@ impl<'ast> Visit<'ast> for Infer<'_> {
 /// The type of an arithmetic operation of which one operand is a decimal.
 fn decimal_result(operator: &BinOp, left: &Type, right: &Type) -> Type {
     let scales = left.scale().zip(right.scale());
-    let is_exact = |operand: &Type| operand.is_decimal() || operand.is_integer();
     let scale = match operator {
-        _ if !is_exact(left) || !is_exact(right) => return Type::Unknown,
+        _ if !left.is_exact() || !right.is_exact() => return Type::Unknown,
         BinOp::Div(_) => return Type::Quotient,
         BinOp::Add(_) | BinOp::Sub(_) => scales.map(|(left, right)| left.max(right)),
         BinOp::Mul(_) => scales.map(|(left, right)| left.saturating_add(right)),

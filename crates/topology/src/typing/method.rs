@@ -152,6 +152,8 @@ impl Call<'_> {
             "strip_prefix" | "strip_suffix" | "get" => Type::String.optional(),
             "split_once" | "rsplit_once" => Type::Tuple(vec![Type::String; 2]).optional(),
             "split" | "rsplit" | "splitn" | "split_whitespace" | "lines" => Type::Iterator(Box::new(Type::String)),
+            "chars" | "bytes" => Type::Iterator(Box::new(Type::Unknown)),
+            "find" | "rfind" => Type::Unsigned("usize").optional(),
             "parse" => Type::Result(Box::new(self.generic.clone())),
             _ => return None,
         })

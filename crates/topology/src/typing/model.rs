@@ -191,6 +191,9 @@ impl Type {
 
     /// The type of two values that Rust requires to have the same type, such as the branches of an `if`.
     pub(crate) fn unify(self, other: Self) -> Self {
+        if self.is_mixed_with(&other) {
+            return Self::AnyDecimal(self.scale().zip(other.scale()).map(|(one, other)| one.max(other)));
+        }
         match (self, other) {
             (Self::AnyDecimal(scale), other) | (other, Self::AnyDecimal(scale)) => {
                 Self::AnyDecimal(scale.zip(other.scale()).map(|(one, other)| one.max(other)))
@@ -203,22 +206,35 @@ impl Type {
             {
                 Self::decimal(scale)
             }
-            (Self::Unknown, known) | (known, Self::Unknown) => known,
-            (Self::Integer | Self::Float, known) | (known, _) => known,
+            (Self::Integer | Self::Float, known) if known != Self::Unknown => known,
+            (Self::Unknown, known) | (known, _) => known,
         }
+    }
+
+    /// Whether these are exact numbers of different Rust types, of which one is a decimal.
+    pub(super) fn is_mixed_with(&self, other: &Self) -> bool {
+        self.is_exact() && other.is_exact() && (self.is_decimal() || other.is_decimal()) && !self.may_be(other)
+    }
+
+    /// Whether it is an integer or a decimal.
+    pub fn is_exact(&self) -> bool {
+        self.is_decimal() || self.is_integer()
     }
 
     /// Whether the two may be the same Rust type.
     pub(crate) fn may_be(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Unknown, _) | (_, Self::Unknown) | (Self::AnyDecimal(_), Self::AnyDecimal(_)) => true,
+            (Self::Unknown, _)
+            | (_, Self::Unknown)
+            | (Self::AnyDecimal(_), Self::AnyDecimal(_))
+            | (Self::Named(Named::Union(_)), Self::Option(_))
+            | (Self::Option(_), Self::Named(Named::Union(_))) => true,
             (Self::Integer, number) | (number, Self::Integer) => number.is_integer(),
             (Self::Float, number) | (number, Self::Float) => number.is_float(),
             (Self::Option(one), Self::Option(other))
             | (Self::Vec(one), Self::Vec(other))
             | (Self::Map(one), Self::Map(other))
             | (Self::Result(one), Self::Result(other)) => one.may_be(other),
-            (Self::Named(Named::Union(_)), Self::Option(_)) | (Self::Option(_), Self::Named(Named::Union(_))) => true,
             (Self::Bytes, Self::Vec(item)) | (Self::Vec(item), Self::Bytes) => item.may_be(&Self::Unsigned("u8")),
             (Self::Tuple(one), Self::Tuple(other)) => one.iter().zip(other).all(|(one, other)| one.may_be(other)),
             // Each schema file has its own descriptors, also of the files that it imports.
@@ -266,8 +282,9 @@ impl Type {
                         || matches!(target, Self::Option(inner) if self.may_be(inner))
                 }
                 // Each branch of a union converts to the union, and the property of a plain JSON key to that key.
-                (Self::Named(Named::Union(_)), _) => false,
-                (_, Self::Named(Named::Union(_) | Named::Json(_) | Named::Message(_))) => true,
+                (_, Self::Named(Named::Union(_) | Named::Json(_) | Named::Message(_))) => {
+                    !matches!(self, Self::Named(Named::Union(_)))
+                }
                 (_, Self::Option(inner)) => self.may_be(inner),
                 _ => false,
             }

@@ -82,7 +82,7 @@ impl SchemaText<'_> {
         let number = |(member, position): (&Member, u32)| {
             let hash = member.name.bytes().fold(0, |hash, byte| (hash * 257 + u32::from(byte)) % (LIMIT - 1));
             let first = if self.path.starts_with('/') { hash + 1 } else { position };
-            (first..LIMIT).chain(1..).find(|number| taken.insert(*number)).unwrap_or(first)
+            (first..LIMIT).chain(1..first).find(|number| taken.insert(*number)).unwrap_or(first)
         };
         members.iter().zip(1..).map(number).collect()
     }

@@ -140,6 +140,8 @@ impl Operands<'_> {
             };
             let is_free = |name: &&str| !self.text(other).contains(*name) && !names.contains(name);
             let own = text.rsplit('.').next().filter(|name| syn::parse_str::<syn::Ident>(name).is_ok());
+            // Without a verbatim text, the name may be the derived one of an aggregate function.
+            let own = own.filter(|_| self.expression.verbatim.is_some());
             let name = own.into_iter().chain(["value", "left", "right"]).find(is_free)?;
             let is_postfix = matches!(side, Expr::Path(_) | Expr::Field(_) | Expr::MethodCall(_) | Expr::Call(_));
             let receiver = if is_postfix { text.to_owned() } else { format!("({text})") };

@@ -3,6 +3,7 @@
 //! Such a stage becomes two: an aggregation of the functions, which keeps the stage's name and state, and a `map` with
 //! the rest of each expression. No later step needs to know that they were written as one.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use codec::state_identity::{digest, tokens};
@@ -94,8 +95,14 @@ pub(super) fn resolve<'t>(
         let expression = mapping::expression(entry, findings)?;
         let mut replaced = expression.clone();
         let mut names = Vec::new();
-        for range in finder.parts(&expression) {
-            names.push((variable(&expression.part(range.clone()), &mut parts), range));
+        let ranges = finder.parts(&expression);
+        let calls = ranges.iter().filter(|range| is_call(&expression, range));
+        let siblings: BTreeSet<String> = calls.map(|range| tokens(&expression.text[range.clone()]).join(" ")).collect();
+        let field = entry.key_name();
+        for range in ranges {
+            let is_named = is_whole(&expression, &range) && parts.iter().any(|(name, _)| name.value == field);
+            let part = expression.part(range.clone());
+            names.push((if is_named { snake_case(field) } else { variable(part, &siblings, &mut parts) }, range));
         }
         // Spaces keep the rest of the expression at its positions, for the locations of findings.
         for (name, range) in names.into_iter().rev() {
@@ -113,22 +120,19 @@ pub(super) fn resolve<'t>(
     Some((Results::Fields(outcomes.into_iter().collect::<Option<_>>()?), output.inferred(operation.key.location())?))
 }
 
-/// The variable for a part of an expression. Adds a field for it, unless one has the same expression.
+/// The variable for a part of an expression. Adds a field for it, unless there is one.
 ///
-/// State is matched by the names of fields. So a name depends only on the expression, and differs for different ones.
-fn variable(part: &Expression, parts: &mut Vec<(Spanned<String>, Expression)>) -> String {
+/// State is matched by the names of fields. The name depends on all functions of the expression, its `siblings`, so that
+/// they start empty together: a new sum must not be divided by an old count.
+fn variable(part: Expression, siblings: &BTreeSet<String>, parts: &mut Vec<(Spanned<String>, Expression)>) -> String {
     let own = tokens(&part.text);
-    let name = parts.iter().find(|(_, known)| tokens(&known.text) == own).map(|(name, _)| name.value.clone());
-    let name = name.unwrap_or_else(|| {
-        let words: Vec<&str> = own.iter().copied().filter(|it| it.starts_with(char::is_alphabetic)).collect();
-        let base = words.join("_").replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_lowercase();
-        // Such as `count()`, `sum(price)` or `window.start`.
-        let is_simple = own.len() <= 4 && own.len() - words.len() <= 2 && words.iter().all(|it| base.contains(it));
-        let is_free = parts.iter().all(|(known, _)| snake_case(&known.value) != snake_case(&base));
-        let name = if is_simple && is_free { base } else { format!("{base}_{}", &digest(&own)[..6]) };
-        parts.push((Spanned::new(name.clone(), part.location), part.clone()));
-        name
-    });
+    let words = own.iter().flat_map(|token| token.split(|letter: char| !letter.is_ascii_alphanumeric()));
+    let words: Vec<&str> = words.filter(|word| word.starts_with(char::is_alphabetic)).collect();
+    let hash = digest(own.iter().copied().chain(siblings.iter().map(String::as_str)));
+    let name = format!("{}_{}", words.join("_").to_ascii_lowercase(), &hash[..6]);
+    if parts.iter().all(|(known, _)| known.value != name) {
+        parts.push((Spanned::new(name.clone(), part.location), part));
+    }
     snake_case(&name)
 }
 

@@ -180,12 +180,12 @@ impl Flow<'_> {
     fn stored(&self, field: Option<&str>, found: &Spanned<Type>, findings: &mut Vec<Diagnostic>) -> Option<Type> {
         let stored = found.value.stored();
         if stored.is_none() {
-            findings.push(self.uninferred(field, found.value.clone(), found.location));
+            findings.push(self.uninferred(field, &found.value, found.location));
         }
         stored
     }
 
-    fn uninferred(&self, field: Option<&str>, found: Type, location: Location) -> Diagnostic {
+    fn uninferred(&self, field: Option<&str>, found: &Type, location: Location) -> Diagnostic {
         let what = field.map_or_else(|| "this stage's output".to_owned(), |field| format!("field `{field}`"));
         let help = match (found.not_null(), field) {
             (Type::Quotient, _) => "round the quotient, as in `(total / count).round(2)`".to_owned(),
@@ -194,7 +194,7 @@ impl Flow<'_> {
         };
         let label = match found {
             Type::Unknown => "only the compiler knows this type".to_owned(),
-            _ => format!("this is {}", self.scope.types.describe(&found)),
+            _ => format!("this is {}", self.scope.types.describe(found)),
         };
         Diagnostic::error(UNINFERRED, format!("cannot infer the type of {what}"))
             .label(location, label)

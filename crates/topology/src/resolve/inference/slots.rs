@@ -53,7 +53,9 @@ impl Slots {
                     Operation::Late => &processor.stage(stage.inputs[0].value).inputs,
                     _ => &stage.inputs,
                 };
-                inputs.iter().for_each(|input| slots.unite(member(input.value, side), own));
+                for input in inputs {
+                    slots.unite(member(input.value, side), own);
+                }
                 let mut written = stage.operation.sinks().iter().map(|topic| topology[topic.value].payload(side).value);
                 let shared = written.next().filter(|first| written.all(|other| other == *first));
                 let is_usable = |payload: &Payload| !matches!(payload, Payload::Nothing | Payload::OneOf(_));

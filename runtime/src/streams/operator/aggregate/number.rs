@@ -154,6 +154,31 @@ impl Number for AnyDecimal {
     }
 }
 
+/// The same for the unsigned integers of Protobuf and of `len`.
+macro_rules! averaged {
+    ($($unsigned:ty)*) => {$(
+        impl Number for $unsigned {
+            fn plus(self, other: Self) -> Self {
+                self.saturating_add(other)
+            }
+
+            fn minus(self, other: Self) -> Self {
+                self.saturating_sub(other)
+            }
+
+            fn as_f64(self) -> f64 {
+                AnyDecimal::from(self).to_f64()
+            }
+
+            fn of_count(count: i64) -> Self {
+                count.try_into().unwrap_or(Self::MAX)
+            }
+        }
+    )*};
+}
+
+averaged!(u32 u64 usize);
+
 impl Number for i32 {
     exact!(Self::from, Self::from);
 
