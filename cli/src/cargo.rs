@@ -197,7 +197,7 @@ fn cargo(root: &Path, run: &RunId) -> Helper {
 
 fn command(root: &Path, profile: Profile, run: &RunId, terminal: Terminal) -> Helper {
     let messages = if terminal.color { "json-diagnostic-rendered-ansi" } else { "json" };
-    let arguments = ["build", "--workspace", "--bins", "--message-format", messages];
+    let arguments = ["build", "--workspace", "--bins", "--keep-going", "--message-format", messages];
     let release = (profile == Profile::Release).then_some("--release");
     let helper = cargo(root, run).args(arguments).args(release);
     // By default, Cargo prints its progress only to a terminal.

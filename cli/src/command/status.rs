@@ -26,6 +26,9 @@ use crate::table::Table;
 const SCOPE: &str = "`status` describes only an environment that it runs\nfor any other, `topology console` shows the \
                      status of consumer groups, and `topology offsets show` their lag";
 
+/// A service can give one reason for each of its tasks.
+const MAX_DETAIL_CHARS: usize = 500;
+
 pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = scope.global.project()?;
     let Some(state) = running::state(&project)? else {
@@ -192,8 +195,13 @@ fn row(process: &ProcessStatus) -> Vec<String> {
         or_dash(process.usage.map(|usage| format!("{:.0} %", usage.cpu_percent))),
         or_dash(process.usage.map(|usage| format!("{} MB", usage.resident_bytes / 1_000_000))),
         ports.join(", "),
-        record.detail.clone().unwrap_or_default(),
+        record.detail.as_deref().map(shortened).unwrap_or_default(),
     ]
+}
+
+fn shortened(detail: &str) -> String {
+    let cut = detail.char_indices().nth(MAX_DETAIL_CHARS);
+    cut.map_or_else(|| detail.to_owned(), |(cut, _)| format!("{}… (`--format json` has all)", &detail[..cut]))
 }
 
 /// One row for each topic of each group, followed by the explanations of their statuses.

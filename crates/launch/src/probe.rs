@@ -66,8 +66,11 @@ const MIN_UPTIME: Duration = Duration::from_secs(1);
 /// How long a process that may have a readiness endpoint gets to open it.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of response bytes that a probe reads.
-const MAX_RESPONSE_BYTES: u64 = 10_000;
+/// The maximum number of response bytes that a probe reads. The JSON of a processor lists all its watermarks, and
+/// cannot be parsed if it is truncated.
+const MAX_RESPONSE_BYTES: u64 = 1_000_000;
+/// How much of any other response is shown.
+const MAX_REASON_CHARS: usize = 200;
 
 impl Probe {
     /// Creates a probe from the caller's check. See [`CustomProbe::label`].
@@ -127,7 +130,7 @@ async fn http(url: &str) -> Result<(), String> {
     if let Some(reasons) = reasons(body) {
         return Err(reasons);
     }
-    let reason = body.lines().next().unwrap_or_default();
+    let reason: String = body.lines().next().unwrap_or_default().chars().take(MAX_REASON_CHARS).collect();
     Err(if reason.is_empty() { format!("status {status}") } else { format!("status {status}: {reason}") })
 }
 
@@ -176,7 +179,7 @@ mod tests {
     use super::*;
 
     /// Runs an HTTP probe against a server that sends `response`.
-    async fn run(response: &'static str) -> Result<(), String> {
+    async fn run(response: &str) -> Result<(), String> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/ready", listener.local_addr().unwrap());
         let serve = async {
@@ -200,6 +203,14 @@ mod tests {
         let chunked = "HTTP/1.1 503 \r\n\r\n1a\r\n{\"reasons\":[\"one\\n  two\"]}\r\n0\r\n\r\n";
         assert_eq!(run(chunked).await, Err("one; two".to_owned()));
         assert_eq!(run("nonsense").await, Err("the response is not HTTP".to_owned()));
+    }
+
+    #[tokio::test]
+    async fn a_long_response_gives_a_short_reason() {
+        let (head, long) = ("HTTP/1.1 503 Service Unavailable\r\n\r\n", "x".repeat(50_000));
+        let json = format!(r#"{head}{{"reasons": ["restoring"], "watermarks": ["{long}"]}}"#);
+        assert_eq!(run(&json).await, Err("restoring".to_owned()));
+        assert_eq!(run(&format!("{head}{long}")).await, Err(format!("status 503: {}", &long[..MAX_REASON_CHARS])));
     }
 
     #[tokio::test]
