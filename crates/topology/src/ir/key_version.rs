@@ -53,7 +53,7 @@ impl Topology {
     /// The declared topic that an internal topic is co-partitioned with, if it has a `key_version` in any environment.
     /// No environment may be selected.
     pub fn pinned_source(&self, service: &Service, topic: &FlowTopic) -> Option<&Topic> {
-        let processor = service.processor()?;
+        let processor = service.processor().filter(|_| !self.schemas_of(topic.key).is_empty())?;
         let parts = processor.parts().into_iter().filter(|part| part.has(topic.role, processor));
         let mut sources = parts.flat_map(|part| self.sources_keyed_by(&part, topic.key));
         sources.find(|source| source.key.value == topic.key && self.has_key_version_anywhere(source))

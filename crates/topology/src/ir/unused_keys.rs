@@ -1,6 +1,8 @@
 //! Finds the source topics whose keys a flow replaces or forwards without using them. Their records may have null keys.
 
-use super::{Join, Operation, Payload, Processor, Stage, StageId, Then, TopicId, Topology};
+use std::collections::BTreeMap;
+
+use super::{Join, Operation, Payload, Processor, Stage, Then, TopicId, Topology};
 use crate::expression::Used;
 
 impl Processor {
@@ -23,26 +25,27 @@ impl Processor {
     /// For each stage, whether it and all stages that share its key are `indifferent` to that key.
     fn ignoring_keys(&self, indifferent: impl Fn(&Stage) -> bool) -> Vec<bool> {
         let mut is_unused: Vec<bool> = self.flow.iter().map(indifferent).collect();
-        // Propagate until nothing changes: connected stages must agree on whether the key is used, and so must all
-        // sources of one topic.
-        while let Some(index) =
-            (0..is_unused.len()).find(|index| is_unused[*index] && self.needs_key(*index, &is_unused))
-        {
-            is_unused[index] = false;
+        // Connected stages must agree on whether the key is used, and so must all sources of one topic.
+        let mut dependents: Vec<Vec<usize>> = vec![Vec::new(); self.flow.len()];
+        let mut first_sources = BTreeMap::new();
+        for (index, stage) in self.flow.iter().enumerate() {
+            let replaces_key = matches!(stage.operation, Operation::KeyBy { .. }) && !mentions_key(stage);
+            dependents[index].extend(stage.inputs.iter().filter(|_| !replaces_key).map(|input| input.value.0));
+            let inputs = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
+            for input in inputs {
+                dependents[input.value.0].push(index);
+            }
+            if let Some(topic) = stage.operation.source() {
+                let first = *first_sources.entry(topic.value).or_insert(index);
+                dependents[first].push(index);
+                dependents[index].push(first);
+            }
+        }
+        let mut open: Vec<usize> = (0..is_unused.len()).filter(|index| !is_unused[*index]).collect();
+        while let Some(index) = open.pop() {
+            open.extend(dependents[index].iter().filter(|other| std::mem::take(&mut is_unused[**other])));
         }
         is_unused
-    }
-
-    fn needs_key(&self, index: usize, is_unused: &[bool]) -> bool {
-        let stage = &self.flow[index];
-        let topic = |stage: &Stage| stage.operation.source().map(|topic| topic.value);
-        let needs = |(other, is_unused): (&Stage, &bool)| {
-            let is_reader = other.inputs.iter().any(|input| input.value == StageId(index));
-            let replaces_key = matches!(other.operation, Operation::KeyBy { .. }) && !mentions_key(other);
-            !is_unused && ((is_reader && !replaces_key) || (topic(stage).is_some() && topic(other) == topic(stage)))
-        };
-        let inputs = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
-        inputs.iter().any(|input| !is_unused[input.value.0]) || self.flow.iter().zip(is_unused).any(needs)
     }
 }
 

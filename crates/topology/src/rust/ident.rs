@@ -9,7 +9,7 @@ pub use crate::case::{snake_case, type_name, upper_camel_case};
 /// In a collision, a name that already equals the identifier gets it without a suffix. Otherwise the first name in sort
 /// order does. The result is in the order of the input.
 pub fn allocate(names: &[&str], wanted: impl Fn(&str) -> String, taken: &BTreeSet<String>) -> Vec<String> {
-    let mut taken = taken.clone();
+    let mut allocated = BTreeSet::new();
     let mut order: Vec<(bool, &str, usize, String)> = Vec::with_capacity(names.len());
     for (index, name) in names.iter().enumerate() {
         let ident = wanted(name);
@@ -18,16 +18,16 @@ pub fn allocate(names: &[&str], wanted: impl Fn(&str) -> String, taken: &BTreeSe
     order.sort();
     let mut idents: BTreeMap<usize, String> = BTreeMap::new();
     for (_, _, index, ident) in order {
-        let ident = free(&ident, &taken);
-        taken.insert(ident.clone());
+        let ident = free(&ident, |ident| taken.contains(ident) || allocated.contains(ident));
+        allocated.insert(ident.clone());
         idents.insert(index, ident);
     }
     idents.into_values().collect()
 }
 
 /// The identifier, or the first numbered one that is not taken.
-fn free(ident: &str, taken: &BTreeSet<String>) -> String {
-    if !taken.contains(ident) {
+fn free(ident: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    if !is_taken(ident) {
         return ident.to_owned();
     }
     // A numbered identifier does not need the underscore that escapes a keyword.
@@ -37,7 +37,7 @@ fn free(ident: &str, taken: &BTreeSet<String>) -> String {
     let mut number = 2_u64;
     loop {
         let numbered = format!("{base}{separator}{number}");
-        if !taken.contains(&numbered) {
+        if !is_taken(&numbered) {
             return numbered;
         }
         number += 1;

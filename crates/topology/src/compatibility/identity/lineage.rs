@@ -6,12 +6,14 @@
 //! change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow::{self, Break, Continue};
 
 use codec::state_identity::{digest, references, tokens};
 
 use super::{Analysis, Renames, function_name, identifier};
 use crate::expression::Expression;
 use crate::internal::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payload, Stage, StageId};
+use crate::source::Spanned;
 
 /// The part of a stage's output that an edit must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +39,14 @@ pub(super) struct Lineage<'a, 't> {
     pub(super) expressions: Vec<(StageId, &'t Expression)>,
 }
 
+/// A stage whose digest depends on those of its inputs.
+struct Visit<'t> {
+    inputs: &'t [Spanned<StageId>],
+    input_need: Need,
+    /// What the stage adds to the digest; `None` if it only forwards the rows that are needed.
+    definition: Option<String>,
+}
+
 impl<'a, 't> Lineage<'a, 't> {
     pub(super) fn new(analysis: &'a Analysis<'t>, renames: &'a Renames) -> Self {
         let (known, steps, stores, expressions) = (BTreeMap::new(), Vec::new(), BTreeSet::new(), Vec::new());
@@ -53,9 +63,12 @@ impl<'a, 't> Lineage<'a, 't> {
 
     /// The digest of the inputs of a stage; `None` if they are append-only.
     pub(super) fn inputs(&mut self, id: StageId, need: Need) -> Option<String> {
-        let stage = self.stage(id);
-        let mut inputs: Vec<String> = stage.inputs.iter().filter_map(|input| self.rows(input.value, need)).collect();
-        if stage.operation.is_merge() {
+        self.combined(id, &self.stage(id).inputs, need)
+    }
+
+    fn combined(&mut self, id: StageId, inputs: &[Spanned<StageId>], need: Need) -> Option<String> {
+        let mut inputs: Vec<String> = inputs.iter().filter_map(|input| self.rows(input.value, need)).collect();
+        if self.stage(id).operation.is_merge() {
             inputs.sort_unstable();
         }
         if inputs.len() > 1 { Some(digest(inputs)) } else { inputs.pop() }
@@ -102,15 +115,37 @@ impl<'a, 't> Lineage<'a, 't> {
         Some(self.step(id, [format!("{:?}", join.kind.value), on, hashed, inputs]))
     }
 
+    /// The digest of a stage's output. The search is iterative, so that a deep flow cannot overflow the stack.
     fn rows(&mut self, id: StageId, need: Need) -> Option<String> {
-        if !self.known.contains_key(&(id, need)) {
-            let rows = self.analysis.retractions.modes[id.0].updates().and_then(|_| self.updates(id, need));
+        let mut open = vec![(id, need, None)];
+        while let Some((id, need, visit)) = open.pop() {
+            let rows = match visit {
+                None if self.known.contains_key(&(id, need)) => continue,
+                None => match self.visit(id, need) {
+                    Break(rows) => rows,
+                    Continue(visit) => {
+                        let (inputs, input_need) = (visit.inputs, visit.input_need);
+                        open.push((id, need, Some(visit)));
+                        open.extend(inputs.iter().rev().map(|input| (input.value, input_need, None)));
+                        continue;
+                    }
+                },
+                Some(Visit { inputs, input_need, definition: None }) => self.combined(id, inputs, input_need),
+                Some(Visit { inputs, input_need, definition: Some(definition) }) => {
+                    let inputs = self.combined(id, inputs, input_need).unwrap_or_default();
+                    Some(self.step(id, [self.stage(id).operation.word().to_owned(), definition, inputs]))
+                }
+            };
             self.known.insert((id, need), rows);
         }
         self.known[&(id, need)].clone()
     }
 
-    fn updates(&mut self, id: StageId, need: Need) -> Option<String> {
+    /// Breaks with the digest of a stage's output, if that needs none of its inputs.
+    fn visit(&mut self, id: StageId, need: Need) -> ControlFlow<Option<String>, Visit<'t>> {
+        if self.analysis.retractions.modes[id.0].updates().is_none() {
+            return Break(None);
+        }
         let stage = self.stage(id);
         if stage.operation.has_state() {
             self.stores.insert(id);
@@ -123,6 +158,7 @@ impl<'a, 't> Lineage<'a, 't> {
         if only_forwards && makes_keys && self.follows_new_keys {
             (only_forwards, self.is_rekeyed) = (false, true);
         }
+        let forwarding = |inputs| Continue(Visit { inputs, input_need: need, definition: None });
         let (definition, input_need) = match (&stage.operation, need) {
             // A store retracts its stored rows however they were computed, so the lineage ends here.
             (Operation::Aggregate(aggregate), Need::Values) => {
@@ -130,21 +166,18 @@ impl<'a, 't> Lineage<'a, 't> {
                     Outcome::Shared(expression) => Some(vec![Some(expression)]),
                     Outcome::Function { .. } => Some(Vec::new()),
                 });
-                return Some(self.step(id, [stage.origin().to_string(), results.unwrap_or_default()]));
+                return Break(Some(self.step(id, [stage.origin().to_string(), results.unwrap_or_default()])));
             }
             (operation, _) if has_rows(operation) => {
-                return Some(self.step(id, [stage.origin().to_string()]));
+                return Break(Some(self.step(id, [stage.origin().to_string()])));
             }
-            (Operation::Global { .. }, _) => return None,
+            (Operation::Global { .. }, _) => return Break(None),
             // A stage whose deletions are hidden emits no tombstones, so no deletion depends on it.
-            _ if only_forwards && deletion == Some(Deletion::Hidden) && !self.follows_new_keys => return None,
+            _ if only_forwards && deletion == Some(Deletion::Hidden) && !self.follows_new_keys => return Break(None),
             // A stage that only forwards keys deletes no row itself, so only its input counts. For a join, that is the
             // left input.
-            (Operation::Join(_), _) if only_forwards => {
-                return self.rows(stage.inputs.first()?.value, need);
-            }
-            _ if only_forwards => return self.inputs(id, need),
-            _ if keeps_key => return self.inputs(id, need),
+            (Operation::Join(_), _) if only_forwards => return forwarding(&stage.inputs[..1]),
+            _ if only_forwards || keeps_key => return forwarding(&stage.inputs),
             (Operation::Suppress { .. }, Need::Values) => (stage.origin().to_string(), need),
             (Operation::KeyBy { key: mapping @ Mapping::Expression(key), into }, Need::Keys)
                 if self.follows_new_keys && reads_only_key(key) =>
@@ -162,10 +195,9 @@ impl<'a, 't> Lineage<'a, 't> {
                 (format!("{:?} {}", join.kind.value, self.mapping(id, &join.mapping, join.into.value)), need)
             }
             (Operation::Join(join), Need::Keys) => (format!("{:?}", join.kind.value), need),
-            _ => return self.inputs(id, need),
+            _ => return forwarding(&stage.inputs),
         };
-        let inputs = self.inputs(id, input_need).unwrap_or_default();
-        Some(self.step(id, [stage.operation.word().to_owned(), definition, inputs]))
+        Continue(Visit { inputs: &stage.inputs, input_need, definition: Some(definition) })
     }
 
     /// The digest of an aggregation's results, with the expressions that `chosen` returns for each. A result is skipped
