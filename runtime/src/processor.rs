@@ -130,6 +130,15 @@ impl Processor {
         self
     }
 
+    /// Names the stage of the preceding [`enrich`](Self::enrich), whose results have the format `R`, so that a manifest
+    /// test can stub it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn enrich_stage<R: Format>(mut self, stage: &'static str) -> Self {
+        self.application.enrich_config.name_last::<R>(stage);
+        self
+    }
+
     /// Lets the flow functions call [`header`](crate::header()).
     #[must_use]
     pub fn with_headers(mut self) -> Self {

@@ -70,6 +70,7 @@ mod scram;
 #[cfg(feature = "tls")]
 mod secrets;
 mod slow_handler;
+mod stages;
 mod tokens;
 mod topics;
 mod traces;
@@ -448,6 +449,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     routing as "routing::" {
         routed_records_keep_their_null_keys_and_unknown_fields,
         state_follows_the_keys_of_librdkafka_to_added_partitions,
+    }
+    stages as "stages::" {
+        each_record_gets_its_own_answers_once_and_in_order,
+        manifest_tests_pass_and_errors_of_all_processors_are_shown,
     }
     remedies as "remedies::" {
         a_longer_window_needs_no_confirmation_if_no_result_has_its_records,

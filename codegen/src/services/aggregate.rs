@@ -1,10 +1,12 @@
 //! The accumulators of an aggregation, and the results computed from them.
 
+mod fingerprint;
+
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, Type};
 use topology::internal::ir::{
-    Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId,
+    Aggregate, ChangelogMode, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId,
 };
 use topology::internal::rust::{RustType, record};
 
@@ -61,7 +63,7 @@ impl<'a> AggregateResult<'a> {
     /// All output values of an aggregation.
     pub(crate) fn all(
         (names, stages): (&Names<'_>, &StageNames),
-        processor: &Processor,
+        (processor, modes): (&Processor, &[ChangelogMode]),
         aggregate: &'a Aggregate,
         stage: usize,
     ) -> Vec<Self> {
@@ -84,10 +86,10 @@ impl<'a> AggregateResult<'a> {
                 fields.collect()
             }
         };
-        let (modes, inputs) = (processor.changelog_modes(), &processor.flow[stage].inputs);
+        let inputs = &processor.flow[stage].inputs;
         let is_table = inputs.iter().any(|input| Gives::from(modes[input.value.0]) != Gives::Records);
         let all = all.into_iter().map(|one| {
-            let stores_all = processor.stores_all_values(StageId(stage), one.outcome);
+            let stores_all = processor.stores_all(StageId(stage), one.outcome, modes);
             Self { stores_all, is_upgraded: stores_all && !is_table && !one.is_ranked(), ..one }
         });
         all.collect()
@@ -149,7 +151,7 @@ impl<'a> AggregateResult<'a> {
             | Function::Last
             | Function::MinBy
             | Function::MaxBy => self.is_nullable(),
-            Function::Collect => {
+            Function::Collect | Function::CollectSet => {
                 let item = self.rust_type.as_ref().and_then(|rust_type| item(not_null(rust_type)));
                 !matches!(item, Some(RustType::Option(..)))
             }
@@ -169,7 +171,7 @@ impl<'a> AggregateResult<'a> {
             Function::Count => quote!(impl ::core::marker::Sized),
             Function::Average => quote!(impl ::topology_runtime::stream::aggregate::Number),
             Function::CountDistinct => quote!(impl ::core::hash::Hash),
-            Function::Collect => {
+            Function::Collect | Function::CollectSet => {
                 let item = self.item.as_ref().map_or(accumulated, |[item, _]| item);
                 quote!(impl Into<#item>)
             }
@@ -236,6 +238,7 @@ impl<'a> AggregateResult<'a> {
             Function::Last => of("Last"),
             Function::Fold => of("Fold"),
             Function::Collect => quote!(aggregate::Collect<#item>),
+            Function::CollectSet => quote!(aggregate::CollectSet<#item>),
         };
         Some(if self.is_upgraded { quote!(aggregate::Upgraded<#accumulator_type>) } else { accumulator_type })
     }
@@ -254,11 +257,23 @@ impl<'a> AggregateResult<'a> {
 
     /// Whether its result, or each item of a result with a `limit`, has a type without a schema of its own.
     pub(crate) fn stores_scalars(&self) -> bool {
-        use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
         let value = self.rust_type.as_ref().map(not_null);
         let value = if self.outcome.limit().is_some() { value.and_then(item) } else { value };
-        matches!(value, Some(Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String))
+        value.is_some_and(is_scalar)
             || matches!(self.target, Target::Whole(payload) if payload.primitive_name().is_some())
+    }
+
+    /// The function by which `collect_set` sorts its values; `None` for other functions.
+    fn set_order(&self) -> Option<TokenStream> {
+        let Outcome::Function { function: Function::CollectSet, .. } = self.outcome else { return None };
+        let rank = quote!(stream::aggregate::Rank::write_rank);
+        Some(match self.rust_type.as_ref().map(not_null).and_then(item) {
+            Some(item) if is_scalar(item) => rank,
+            Some(item) if is_scalar(not_null(item)) => {
+                quote!(|item, out| item.iter().for_each(|item| #rank(item, out)))
+            }
+            _ => quote!(topology_runtime::codec::Encode::encode),
+        })
     }
 
     pub(crate) fn is_floating_point(&self) -> bool {
@@ -268,30 +283,6 @@ impl<'a> AggregateResult<'a> {
     /// Whether it is a `count_distinct` without retractions.
     pub(crate) fn counts_distinct_records(&self) -> bool {
         matches!(self.outcome, Outcome::Function { function: Function::CountDistinct, .. }) && !self.stores_all
-    }
-
-    /// The fingerprint input that determines whether stored state is still compatible.
-    pub(crate) fn fingerprint_input(&self, names: &Names<'_>) -> Option<String> {
-        let Outcome::Function { function, .. } = self.outcome else { return None };
-        let value_type = match &self.avro {
-            Some(schema) => format!("{:x}", names.topology.avro.fingerprint(schema)),
-            None => self.accumulated.to_string(),
-        };
-        let selection = self.outcome.selection();
-        let schema = self.whole_schema(names).filter(|_| self.is_ranked()).map(|schema| format!(" {schema:x}"));
-        let retracts = if self.stores_all && !self.is_upgraded { " of rows" } else { "" };
-        Some(format!("{} {value_type}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
-    }
-
-    /// The fingerprint of its result if that is a whole Avro record, of which
-    /// [`fingerprint_input`](Self::fingerprint_input) covers only the name.
-    pub(crate) fn whole_record(&self, names: &Names<'_>) -> Option<u64> {
-        self.whole_schema(names).filter(|_| !self.is_ranked() && self.outcome.input().is_some())
-    }
-
-    fn whole_schema(&self, names: &Names<'_>) -> Option<u64> {
-        let Target::Whole(Payload::Schema(schema)) = self.target else { return None };
-        Some(names.topology.avro.fingerprint(&Type::Named(names.topology[schema].avro_root()?)))
     }
 
     fn is_ranked(&self) -> bool {
@@ -361,6 +352,14 @@ impl<'a> AggregateResult<'a> {
                 }
                 quote!(if let Some((rank, value)) = Option::zip(#rank, #value) { kept.#name.#method(&#order, value); })
             }
+            Function::CollectSet => {
+                let order = self.set_order();
+                if self.skips_nulls() {
+                    quote!(#value.unless_null(|value| kept.#name.#method(value, #order));)
+                } else {
+                    quote!(kept.#name.#method(#value, #order);)
+                }
+            }
             Function::Count if argument.is_none() => quote!(kept.#name.#method();),
             Function::Count => quote!(#value.unless_null(|_| kept.#name.#method());),
             Function::CountDistinct => quote!(kept.#name.#nullable(#value);),
@@ -424,7 +423,8 @@ impl<'a> AggregateResult<'a> {
         let Outcome::Function { .. } = self.outcome else { return None };
         let (name, merge) = (self.name(), &self.functions.merge);
         let both = self.is_fold().then(|| quote!(, |before, other| crate::expressions::#merge(#key, before, other)));
-        Some(quote!(self.#name.merge(other.#name #both);))
+        let order = self.set_order().into_iter();
+        Some(quote!(self.#name.merge(other.#name #both #(, #order)*);))
     }
 
     pub(crate) fn is_fold(&self) -> bool {
@@ -469,6 +469,11 @@ impl<'a> AggregateResult<'a> {
             Outcome::Shared(_) => quote!(expressions::#expression(#shared)),
         }
     }
+}
+
+fn is_scalar(rust_type: &RustType) -> bool {
+    use RustType::{Bool, Bytes, F32, F64, I32, I64, Logical, String};
+    matches!(rust_type, Bool | Bytes | F32 | F64 | I32 | I64 | Logical(_) | String)
 }
 
 fn not_null(rust_type: &RustType) -> &RustType {

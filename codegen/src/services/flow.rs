@@ -7,7 +7,7 @@
 //! sinks whose topics are compacted: a key deleted upstream must be deleted downstream. A stage that needs a value
 //! (`key_by`, `flat_map`, `aggregate`) drops it, and `drops` reports that.
 //!
-//! * `operation`: the function of each operation.
+//! * `operation`: the function of each operation; `readers`: the stages that it calls.
 //! * `aggregation`: `aggregate` and `late` stages; `suppress`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
 //! * `deferred`: aggregations that emit one update for each key and commit.
@@ -18,7 +18,7 @@
 //! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute; `types`: the types that stages pass to each other.
 //! * `retractions`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
-//! * `process`: user code with per-key state and timers.
+//! * `process`: user code with per-key state and timers, and the buffer of its `grace`.
 //! * `enrich`: calls to external systems.
 //! * `watermarks`: event time, and the records emitted when it advances.
 //! * `decide`: event-sourced aggregates.
@@ -47,6 +47,7 @@ mod keys;
 mod operation;
 mod process;
 mod range;
+mod readers;
 mod foreign_key_join;
 mod retractions;
 mod sink;
@@ -63,9 +64,10 @@ mod wiring;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use syn::parse_quote;
+use topology::internal::compatibility::StateIdentities;
 use topology::internal::ir::{
-    Deletion, FlowRole, Gives, Input, Join, Operation, Part, Payload, Processor, RecordContext, Retractions, Schedule,
-    Service, Stage, StageId,
+    Deletion, FlowRole, FlowTopic, Gives, Input, Operation, Part, Payload, Processor, RecordContext, Retractions,
+    Schedule, Service, Stage, StageId,
 };
 
 use super::names::{Names, StageNames, ident};
@@ -91,6 +93,8 @@ pub(super) struct Flow<'a> {
     pub(super) parts: Vec<Part>,
     state: StateNames,
     event_time: topology::internal::ir::EventTime,
+    pub(super) topics: Vec<FlowTopic>,
+    identities: StateIdentities,
 }
 
 /// The properties of a stage that depend on its upstream and downstream stages.
@@ -98,6 +102,8 @@ pub(super) struct Flow<'a> {
 struct StageProperties {
     /// Whether values may be null.
     tombstones: bool,
+    /// The stages that have it as an input, even if they have no effect or only look it up.
+    declared_readers: Vec<usize>,
     /// The downstream stages that have an effect: those called directly, and those that read a repartition topic.
     readers: Vec<Reader>,
     repartitioned: Vec<Reader>,
@@ -105,6 +111,8 @@ struct StageProperties {
     side_outputs: Vec<Reader>,
     /// The state type of its sub-topology, if that is stateful.
     state: Option<Ident>,
+    /// Its position among the stages that are [counted](Flow::counted).
+    counter: usize,
 }
 
 /// A downstream stage.
@@ -134,7 +142,10 @@ impl<'a> Flow<'a> {
         let state = StateNames::new(names, processor, stages, &parts);
         let (retractions, schedule) = (names.topology.retractions(processor), processor.schedule());
         let gives = retractions.modes.iter().copied().map(Gives::from).collect();
-        let properties = vec![StageProperties::default(); processor.flow.len()];
+        let mut properties = vec![StageProperties::default(); processor.flow.len()];
+        for (index, stage) in processor.flow.iter().enumerate() {
+            stage.inputs.iter().for_each(|input| properties[input.value.0].declared_readers.push(index));
+        }
         let (event_time, contexts) = (processor.event_time(), context::used(names, processor));
         let mut flow = Self {
             names,
@@ -150,11 +161,17 @@ impl<'a> Flow<'a> {
             parts,
             state,
             event_time,
+            topics: names.topology.flow_topics(service),
+            identities: names.topology.declared_identities(service),
         };
         for index in 0..processor.flow.len() {
             flow.properties[index].tombstones = flow.has_tombstones(index);
         }
         flow.connect();
+        for index in 1..processor.flow.len() {
+            flow.properties[index].counter =
+                flow.properties[index - 1].counter + usize::from(flow.is_reached(index - 1));
+        }
         for (part, state) in flow.parts.iter().zip(&flow.state.parts) {
             for stage in &part.stages {
                 flow.properties[stage.0].state.clone_from(state);
@@ -188,50 +205,10 @@ impl<'a> Flow<'a> {
             Operation::FlatMap { .. }
             | Operation::Aggregate(_)
             | Operation::Late
-            | Operation::Process { .. }
             | Operation::Decide { .. }
             | Operation::Join(_) => false,
+            Operation::Process { .. } => true,
             _ => of_inputs(),
-        }
-    }
-
-    /// Finds the readers of each stage, in the order in which they are called.
-    fn connect(&mut self) {
-        let repartitions = self.processor.repartitions();
-        for (index, stage) in self.processor.flow.iter().enumerate().rev() {
-            if !stage.operation.is_an_end() && !self.has_downstream(index) {
-                continue;
-            }
-            if self.subscribes(index) {
-                for store in self.schedule.subscriptions(StageId(index)) {
-                    self.properties[store.0].readers.push(Reader {
-                        stage: index,
-                        position: 0,
-                        subscription: Some(store.0),
-                    });
-                }
-                continue;
-            }
-            // A stream-table join looks the table up, and is not called when the table changes.
-            let looks_up = matches!(stage.operation, Operation::Join(Join { within: None, .. }))
-                && !self.consumes_retractions(index);
-            for (position, input) in stage.inputs.iter().enumerate().take(if looks_up { 1 } else { usize::MAX }).rev() {
-                let position = if stage.operation.is_merge() { 0 } else { position };
-                let is_repartitioned =
-                    repartitions.get(&input.value).is_some_and(|readers| readers.contains(&StageId(index)));
-                let StageProperties { readers, repartitioned, side_outputs, .. } = &mut self.properties[input.value.0];
-                let readers = match is_repartitioned {
-                    _ if stage.operation.is_left_out() => side_outputs,
-                    true => repartitioned,
-                    false => readers,
-                };
-                readers.push(Reader { stage: index, position, subscription: None });
-            }
-        }
-        for StageProperties { readers, repartitioned, side_outputs, .. } in &mut self.properties {
-            for readers in [readers, repartitioned, side_outputs] {
-                self.schedule.sort(readers, |reader| StageId(reader.stage));
-            }
         }
     }
 }
@@ -323,7 +300,7 @@ impl Flow<'_> {
 
     /// The position of a stage among those that are [counted](Self::counted).
     fn counter(&self, stage: usize) -> Literal {
-        Literal::usize_unsuffixed((0..stage).filter(|stage| self.is_reached(*stage)).count())
+        Literal::usize_unsuffixed(self.properties[stage].counter)
     }
 
     /// A function that consumes the records of `stage` from a topic. It runs in the sub-topology that contains the
@@ -356,8 +333,8 @@ impl Flow<'_> {
     fn repartition_source(&self, stage: usize) -> Option<TokenStream> {
         let readers = &self.properties[stage].repartitioned;
         // The topic is consumed even if its readers have no effect, and so have no functions.
-        let first = self.processor.repartitions().get(&StageId(stage))?.first()?.0;
-        let first = readers.first().map_or(first, |reader| reader.stage);
+        let declared = || Some(self.processor.repartitions().get(&StageId(stage))?.first()?.0);
+        let first = readers.first().map(|reader| reader.stage).or_else(declared)?;
         let name = &self.processor.flow[stage].name;
         let doc = format!(" Receives the records of stage `{name}` after repartitioning by key.");
         let function = self.stages.reader(FlowRole::Repartition(StageId(stage)));

@@ -285,11 +285,11 @@ impl StageNames {
         ident(&self.argument_functions[what][stage][field])
     }
 
-    /// A type name: the stage's name plus the suffix `what`, numbered if it is in `taken`.
-    pub(crate) fn type_of(&self, stage: usize, what: &str, taken: &BTreeSet<String>) -> Ident {
+    /// A type name for each stage: its name plus the suffix `what`, numbered if it is in `taken`.
+    pub(crate) fn types(&self, what: &str, taken: &BTreeSet<String>) -> Vec<Ident> {
         let wanted = |name: &str| format!("{}{what}", rust_ident::upper_camel_case(name));
         let names: Vec<&str> = self.methods.iter().map(|name| unraw(name)).collect();
-        ident(&rust_ident::allocate(&names, wanted, taken)[stage])
+        rust_ident::allocate(&names, wanted, taken).iter().map(|name| ident(name)).collect()
     }
 }
 

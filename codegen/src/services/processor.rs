@@ -93,7 +93,7 @@ fn library(
         let path = format!("../../../{}", functions.path);
         quote!(#[path = #path] mod functions;)
     });
-    let repartitions = names.topology.flow_topics(service).into_iter().filter_map(|topic| match topic.role {
+    let repartitions = flow.topics.iter().filter_map(|topic| match topic.role {
         role if role.is_changelog() => None,
         role => Some(flow.constant(role)),
     });

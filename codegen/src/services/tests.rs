@@ -252,3 +252,15 @@ consumers: { elsewhere: { topics: [lanes], external: true } }
     assert!(files.iter().all(|(path, _)| !path.contains("script") && !path.contains("elsewhere")));
     assert_eq!(runtime_line(&topology), r#"topology-runtime = { path = "../runtime", features = ["tls", "zstd"] }"#);
 }
+
+/// A quadratic pass would take minutes, and a recursive one would overflow the stack of the test's thread.
+#[test]
+fn a_chain_of_thousands_of_stages_is_generated() {
+    for source in ["source", "table"] {
+        let stage = |number: usize| format!("      s{number}: {{ from: s{}, filter: event > {number} }}\n", number - 1);
+        let chain: String = (1..=3000).map(stage).collect();
+        let code =
+            flow(&format!("      s0: {{ {source}: numbers }}\n{chain}      out: {{ from: s3000, sink: numbers }}\n"));
+        assert!(code.contains("output.count(3001)"));
+    }
+}

@@ -171,7 +171,11 @@ pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
 
 /// The type of a topic's keys or values, in the terms of the `records` crate.
 pub(crate) fn payload(topic: &ir::Topic, side: ir::Side) -> Payload {
-    match topic.payload(side).value {
+    record_payload(topic.payload(side).value)
+}
+
+fn record_payload(payload: ir::Payload) -> Payload {
+    match payload {
         ir::Payload::Nothing => Payload::Nothing,
         ir::Payload::Bytes => Payload::Bytes,
         ir::Payload::String => Payload::String,

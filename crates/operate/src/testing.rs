@@ -3,11 +3,12 @@
 //! Each test runs the service's executable, which reads and writes the same bytes as it would with Kafka.
 //!
 //! * `codecs`: encoding and decoding keys and values; `validation`: values that do not match their topics.
-//! * `script`: the input lines of a test; `runner`: its processes.
+//! * `script`: the input lines of a test; `stubs`: its answers to `enrich` calls; `runner`: its processes.
 //! * `comparison`: the differences between the expected and the actual output; `report`: the results as JSON.
 
 mod codecs;
 mod validation;
+mod stubs;
 mod script;
 mod runner;
 mod comparison;

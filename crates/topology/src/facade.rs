@@ -10,7 +10,7 @@
 //!
 //! * `view`: the conversions. [`bridge`] offers them to the facades of other crates.
 //! * `topology`: the released topology; `queries`: its methods.
-//! * `topic`, `service`, `flow`, `operation`, `environment` and `schema`: the views of the declarations.
+//! * `topic`, `service`, `flow`, `operation`, `aggregate`, `environment` and `schema`: the views of the declarations.
 //! * `project`: loaded projects. `analysis`: methods of shared types that take a topology.
 //! * [`public`]: the released paths.
 
@@ -22,6 +22,7 @@ mod topic;
 mod service;
 mod flow;
 mod operation;
+mod aggregate;
 mod environment;
 mod schema;
 mod project;

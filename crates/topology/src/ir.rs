@@ -113,7 +113,9 @@ pub(crate) use expressions::mapped;
 pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
-pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
+pub use flow::{
+    Enrich, EnrichInput, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within,
+};
 pub(crate) use headers::HeaderValue;
 pub use headers::{ConstantHeader, TypeSource};
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
@@ -150,7 +152,7 @@ pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 pub(crate) use subjects::DeclaredSubject;
 pub use subjects::{SubjectReference, SubjectVersion, subject_context, subject_relative_to};
 pub use test::{
-    Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, NEEDS_ONE_PARTITION, Step, Test,
+    Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, NEEDS_ONE_PARTITION, Step, Stub, Test,
     TestPartitions, VALUE_MISMATCH,
 };
 pub use time_zone::TimeZone;

@@ -4,6 +4,8 @@
 //! limit. The stages then process the records in order, each once its results have arrived. Ordering and transactions
 //! therefore work as in any other flow.
 
+mod stubs;
+
 use std::any::Any;
 use std::collections::HashMap;
 use std::fmt;
@@ -24,6 +26,8 @@ use crate::record::error::HandlerError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
+pub(crate) use stubs::Stub;
+use stubs::Stubs;
 
 /// The limits on the external calls of an `enrich` stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +57,8 @@ struct Enricher {
     make_call: EnrichFn,
     permits: Arc<Semaphore>,
     deadline: Option<Duration>,
+    /// `None` unless the stage has a name by which a test can stub it.
+    stubs: Option<Stubs>,
 }
 
 /// The calls of one partition.
@@ -66,8 +72,12 @@ pub(crate) struct Enrichment {
     pub(crate) is_retained: bool,
 }
 
-/// The index of an `enrich`, and the offset of a record in its topic.
-type RecordPosition = (usize, i64);
+/// The index of an `enrich`, the offset of a record in its topic, and its index in the pack at that offset.
+type RecordPosition = (usize, i64, usize);
+
+fn position(number: usize, raw: &RawRecord<'_>) -> RecordPosition {
+    (number, raw.offset, raw.in_pack().map_or(0, |(_, index)| index))
+}
 
 /// A call in flight. Dropping it cancels the call.
 struct EnrichCall(JoinHandle<Result<EnrichResult, Failure>>);
@@ -94,7 +104,21 @@ impl EnrichConfig {
             make_call: Box::new(make_call),
             permits,
             deadline,
+            stubs: None,
         });
+    }
+
+    /// Names the last `enrich`, whose results have the format `R`.
+    pub(crate) fn name_last<R: Format>(&mut self, stage: &'static str) {
+        if let Some(last) = self.enrichers.last_mut() {
+            last.stubs = Some(Stubs::new::<R>(stage));
+        }
+    }
+
+    /// Makes a stub answer in place of the calls of a stage. Returns `None` if no `enrich` has that name.
+    pub(crate) fn add_stub(&mut self, stage: &str, stub: Stub) -> Option<()> {
+        let mut named = self.enrichers.iter_mut().filter_map(|enricher| enricher.stubs.as_mut());
+        named.find(|stubs| stubs.stage == stage).map(|stubs| stubs.entries.push(stub))
     }
 
     /// The enrichers of a topic, each with its index.
@@ -109,6 +133,7 @@ impl EnrichConfig {
             Arc::clone(&enricher.permits),
             enricher.deadline,
         );
+        let future = enricher.stubs.as_ref().and_then(|stubs| stubs.answer(raw.key)).unwrap_or(future);
         // The record's own span does not exist yet, so the call uses the trace context from the record's headers.
         #[cfg(feature = "opentelemetry")]
         let future = opentelemetry::trace::FutureExt::with_context(future, raw.trace_context());
@@ -141,8 +166,9 @@ impl Enrichment {
         for raw in (0..records.len()).filter_map(|index| records.get(index)?.ok()).filter(RawRecord::is_record) {
             let schemas = schemas(raw.input);
             for (number, enricher) in self.enrich_config.of(schemas.topic) {
-                self.prefetched
-                    .extend(self.enrich_config.call(enricher, &raw, schemas).map(|call| ((number, raw.offset), call)));
+                self.prefetched.extend(
+                    self.enrich_config.call(enricher, &raw, schemas).map(|call| (position(number, &raw), call)),
+                );
             }
         }
     }
@@ -166,7 +192,7 @@ impl Enrichment {
         for (number, enricher) in self.enrich_config.of(schemas.topic) {
             let call = self
                 .prefetched
-                .remove(&(number, raw.offset))
+                .remove(&position(number, raw))
                 .or_else(|| self.enrich_config.call(enricher, raw, schemas));
             let Some(mut call) = call else { continue };
             let result = match (&mut call.0).await {

@@ -6,6 +6,7 @@
 //! | input | meaning |
 //! |---|---|
 //! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | schema ids, and partition counts other than 1; always first |
+//! | in that line, `"stubs": [{"stage", "key", "value" or "error"}]` | the answers to the calls of `enrich` stages |
 //! | `{"kept": KEPT}` | the durable state that the previous process left |
 //! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor consumes the record |
 //! | `{"backlog": true}` | queue the following records without processing them |
@@ -31,6 +32,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
 
 use super::{Harness, Outcome};
+use crate::engine::enrich::Stub;
 use crate::processor::Processor;
 use crate::record::owned::OwnedRecord;
 use crate::service::logging;
@@ -55,12 +57,15 @@ pub(crate) fn run(processor: Processor) -> ExitCode {
     }
 }
 
-fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
+fn serve(mut processor: Processor, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut lines = input.lines();
     let first: Value = serde_json::from_str(&lines.next().unwrap_or_else(|| Ok("null".to_owned()))?)?;
     let ids = first["ids"].as_object().ok_or_else(|| protocol_error(&first))?;
     let ids: BTreeMap<String, u32> =
         ids.iter().filter_map(|(subject, id)| Some((subject.clone(), u32::try_from(id.as_u64()?).ok()?))).collect();
+    for stub in first["stubs"].as_array().into_iter().flatten() {
+        add_stub(&mut processor, stub).ok_or_else(|| protocol_error(stub))?;
+    }
     let mut harness = Harness::of_processor(processor, &ids);
     let counts = first["partitions"].as_object().into_iter().flatten();
     let count = |(topic, count): (&String, &Value)| Some((topic.clone(), i32::try_from(count.as_i64()?).ok()?));
@@ -107,6 +112,11 @@ fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> i
         }
     }
     Ok(())
+}
+
+fn add_stub(processor: &mut Processor, stub: &Value) -> Option<()> {
+    let answer = bytes(&stub["value"])?.ok_or_else(|| stub["error"].as_str().unwrap_or_default().to_owned());
+    processor.application.enrich_config.add_stub(stub["stage"].as_str()?, Stub { key: bytes(&stub["key"])?, answer })
 }
 
 /// A protocol error. Only a different version of the CLI can cause one.

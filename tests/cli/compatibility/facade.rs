@@ -150,6 +150,11 @@ fn a_round_trip_preserves_the_plan_and_the_generated_code_of_seeded_manifests() 
 }
 
 #[test]
+fn a_round_trip_preserves_derived_stages_sets_and_stubs() {
+    assert_round_trip(load(&binary::repository().join("tests/fixtures/stages")), "stages");
+}
+
+#[test]
 fn the_released_fields_show_what_they_did_in_earlier_releases() {
     let (topology, ..) = seeded(0);
     let (seats, ushers) = (&topology.topics[1], &topology.services[2]);

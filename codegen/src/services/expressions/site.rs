@@ -105,6 +105,7 @@ pub(super) enum ReturnKind {
 /// The expressions of a processor, in the order of its flow.
 pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &StageNames) -> Vec<Site<'a>> {
     let (mut sites, contexts) = (Vec::new(), context::used(names, processor));
+    let modes = processor.changelog_modes();
     for (index, stage) in processor.flow.iter().enumerate() {
         // An expression receives the input of its stage: an upstream stage, or a topic.
         let from = processor.inputs(stage).next().unwrap_or(stage);
@@ -174,7 +175,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             })
         }));
         if let Operation::Aggregate(aggregate) = &stage.operation {
-            let results = AggregateResult::all((names, stages), processor, aggregate, index).into_iter();
+            let results = AggregateResult::all((names, stages), (processor, &modes), aggregate, index).into_iter();
             sites.extend(results.flat_map(|result| of_result(processor, (stage, aggregate), result, site)));
         }
     }

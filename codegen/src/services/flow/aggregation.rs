@@ -14,7 +14,7 @@ use crate::internal::services::constructor::Value;
 
 impl Flow<'_> {
     pub(super) fn results<'a>(&self, index: usize, aggregate: &'a Aggregate) -> Vec<AggregateResult<'a>> {
-        AggregateResult::all((self.names, self.stages), self.processor, aggregate, index)
+        AggregateResult::all((self.names, self.stages), (self.processor, &self.retractions.modes), aggregate, index)
     }
 
     pub(super) fn aggregate(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {

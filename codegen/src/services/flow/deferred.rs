@@ -24,12 +24,6 @@ impl Flow<'_> {
         on_error.is_some_and(|on_error| on_error.then == Then::Stop && on_error.retry_topics.is_empty())
     }
 
-    /// The stages that have `stage` as an input, even if they have no effect or only look it up.
-    pub(super) fn declared_readers(&self, stage: usize) -> impl Iterator<Item = usize> {
-        let reads = move |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
-        (0..self.processor.flow.len()).filter(reads)
-    }
-
     /// Whether a stage is an aggregation of which only the last result of each key has an effect.
     fn hides_intermediate_results(&self, index: usize) -> bool {
         let can_delete = self.is_empty_group(index).is_some() || self.has_rows(index).is_some();
@@ -38,7 +32,7 @@ impl Flow<'_> {
             // The last update of a key has to precede its expiry.
             && !self.has_ttl(index)
             // The output of a batch must fit in memory, and lists can be much larger than the changes of their state.
-            && functions(aggregate).all(|function| function != Function::Collect)
+            && functions(aggregate).all(|function| !matches!(function, Function::Collect | Function::CollectSet))
             // Where a result is out of range or its deletion is dropped, a sink retains the previous result.
             && self.stored_range(index).is_none()
             && (!can_delete || self.emits_changes(index))
@@ -46,33 +40,46 @@ impl Flow<'_> {
     }
 
     fn readers_need_only_last_row(&self, stage: usize, can_delete: bool) -> bool {
-        self.declared_readers(stage).all(|reader| {
-            let retracts = self.consumes_retractions(reader);
-            let is_deleted = self.properties[stage].tombstones && self.retractions.stores_deletions(StageId(reader));
-            let needs_only_last_row = match &self.processor.flow[reader].operation {
-                Operation::Sink(Sink { topics, choice: None, .. }) => {
-                    matches!(&topics[..], [topic] if !can_delete || self.names.topology[topic.value].tombstones)
-                        && self.processor.writes_updates(StageId(reader))
+        let mut open = vec![(stage, can_delete)];
+        while let Some((stage, can_delete)) = open.pop() {
+            for &reader in &self.properties[stage].declared_readers {
+                let retracts = self.consumes_retractions(reader);
+                let is_deleted =
+                    self.properties[stage].tombstones && self.retractions.stores_deletions(StageId(reader));
+                let needs_only_last_row = match &self.processor.flow[reader].operation {
+                    Operation::Sink(Sink { topics, choice: None, .. }) => {
+                        matches!(&topics[..], [topic] if !can_delete || self.names.topology[topic.value].tombstones)
+                            && self.processor.writes_updates(StageId(reader))
+                    }
+                    Operation::Map { .. } => {
+                        open.push((reader, can_delete));
+                        true
+                    }
+                    Operation::KeyBy { .. } => {
+                        open.push((reader, true));
+                        retracts
+                    }
+                    Operation::Aggregate(aggregate) => {
+                        retracts
+                            && self.properties[stage].repartitioned.iter().any(|other| other.stage == reader)
+                            && self.depends_only_on_current_rows(reader, aggregate)
+                            && self.hides_intermediate_results(reader)
+                    }
+                    _ => false,
+                };
+                if !(needs_only_last_row && (!can_delete || retracts || is_deleted)) {
+                    return false;
                 }
-                Operation::Map { .. } => self.readers_need_only_last_row(reader, can_delete),
-                Operation::KeyBy { .. } => retracts && self.readers_need_only_last_row(reader, true),
-                Operation::Aggregate(aggregate) => {
-                    retracts
-                        && self.properties[stage].repartitioned.iter().any(|other| other.stage == reader)
-                        && self.depends_only_on_current_rows(reader, aggregate)
-                        && self.hides_intermediate_results(reader)
-                }
-                _ => false,
-            };
-            needs_only_last_row && (!can_delete || retracts || is_deleted)
-        })
+            }
+        }
+        true
     }
 
     /// Whether a retraction leaves no trace in any function of an aggregation.
     fn depends_only_on_current_rows(&self, index: usize, aggregate: &Aggregate) -> bool {
         aggregate.results.iter().all(|(_, outcome)| match outcome {
             Outcome::Shared(_) | Outcome::Function { function: Function::Count | Function::Average, .. } => true,
-            Outcome::Function { .. } => self.processor.stores_all_values(StageId(index), outcome),
+            Outcome::Function { .. } => self.processor.stores_all(StageId(index), outcome, &self.retractions.modes),
         })
     }
 

@@ -30,10 +30,9 @@ impl Flow<'_> {
                 #body
             }
         };
-        let internal = self.names.topology.flow_topics(self.service);
         let topic_of = |id: StageId| match self.processor.stage(id).operation.sinks().first() {
             Some(topic) => Some(self.names.topology[topic.value].name.as_str()),
-            None => Some(internal.iter().find(|topic| topic.role == FlowRole::Changelog(id))?.name.as_str()),
+            None => Some(self.topics.iter().find(|topic| topic.role == FlowRole::Changelog(id))?.name.as_str()),
         };
         let changelog = topic_of(*base)?;
         let results = stages.iter().filter_map(|id| Some((self.name(id.0), topic_of(*id)?)));

@@ -3,7 +3,7 @@
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
-use topology::internal::ir::{Enrich, Operation, Payload, Processor, StageId};
+use topology::internal::ir::{Enrich, FlowRole, Operation, Payload, Processor, StageId};
 
 use super::Flow;
 use crate::internal::services::consumer::record_limit;
@@ -24,7 +24,7 @@ impl Method {
         let stages = StageNames::new(processor);
         let method = |(id, enrich): (StageId, &Enrich)| {
             let stage = processor.stage(id);
-            let from = processor.inputs(stage).next()?;
+            let from = processor.written_input(stage)?;
             let doc = format!(
                 " Stage `{}`: enriches a record from `{}`. Up to {} calls are in flight at a time.",
                 stage.name, from.name, enrich.concurrency
@@ -77,11 +77,19 @@ impl Flow<'_> {
     }
 
     fn enrichment(&self, id: StageId, enrich: &Enrich) -> Option<TokenStream> {
-        let topic = self.processor.chosen_from(self.processor.stage(id))?.operation.source()?.value;
-        let (constant, method) = (self.names.constant(topic), self.stages.method(id.0));
+        let (stage, method) = (self.processor.stage(id), self.stages.method(id.0));
+        let (from, origin) = self.processor.upstream(stage).find(|(_, stage)| !stage.operation.chooses())?;
+        let topic = if let Some(topic) = origin.operation.source() {
+            let constant = self.names.constant(topic.value);
+            quote!(topics::#constant)
+        } else {
+            let constant = self.constant(FlowRole::Repartition(from));
+            quote!(state::#constant)
+        };
+        let (name, format) = (stage.name.as_str(), self.names.format(stage.value));
         let concurrency = record_limit(enrich.concurrency);
         let deadline = enrich.deadline.map(preamble::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
-        let value = self.names.topology[topic].tombstones.then(|| quote!(let event = event?;));
+        let value = self.properties[from.0].tombstones.then(|| quote!(let event = event?;));
         // The call is fully qualified because `Arc` has methods of its own, such as `clone`.
         let service = preamble::service_type(&self.service.name);
         let (call, response) =
@@ -91,7 +99,7 @@ impl Flow<'_> {
             _ => quote!(Some(#response)),
         };
         Some(quote! {
-            .enrich(topics::#constant, topology_runtime::Bounds { concurrency: #concurrency, deadline: #deadline }, {
+            .enrich(#topic, topology_runtime::Bounds { concurrency: #concurrency, deadline: #deadline }, {
                 let handler = Clone::clone(&handler);
                 move |key, event| {
                     #value
@@ -99,20 +107,26 @@ impl Flow<'_> {
                     #response
                 }
             })
+            .enrich_stage::<topology_runtime::#format>(#name)
         })
     }
 
-    /// The conjunction of the filters between the source and a stage; `None` if there are none.
+    /// A body that returns whether a record passes the filters directly upstream of a stage, if there are any.
     fn conditions(&self, index: usize) -> Option<TokenStream> {
-        let (mut conditions, mut is_left_out) = (Vec::new(), false);
-        for (id, stage) in self.processor.upstream(&self.processor.flow[index]) {
+        let (mut filters, mut is_left_out) = (Vec::new(), false);
+        for (id, stage) in
+            self.processor.upstream(&self.processor.flow[index]).take_while(|(_, stage)| stage.operation.chooses())
+        {
             if let (Operation::Filter { .. }, Some(from)) = (&stage.operation, stage.inputs.first()) {
-                let holds = self.call_expression(id.0, from.value);
-                conditions.insert(0, if is_left_out { quote!(!#holds) } else { holds });
+                let call = self.call_expression(id.0, from.value);
+                filters.push(if is_left_out { [quote!(!#call), call] } else { [call.clone(), quote!(!#call)] });
             }
             is_left_out = matches!(stage.operation, Operation::Else);
         }
-        (!conditions.is_empty()).then(|| quote!(#(#conditions)&&*))
+        // A long chain of `&&` would nest too deeply to be parsed.
+        let ([passes, _], earlier) = filters.split_first()?;
+        let fails = earlier.iter().rev().map(|[_, fails]| fails);
+        Some(quote!(#(if #fails { return false; })* #passes))
     }
 
     /// The function that forwards the result of the call, and the predicate that selects the records to enrich.

@@ -3,7 +3,7 @@
 //! Fingerprints are persisted, so the strings that they are hashed from must never change.
 
 use schema::avro::Type;
-use topology::internal::ir::{Aggregate, Join, Operation, Payload, StageId};
+use topology::internal::ir::{Aggregate, EnrichInput, Join, Operation, Payload, StageId};
 
 use super::Flow;
 
@@ -22,6 +22,8 @@ impl Flow<'_> {
             Operation::Suppress { .. } => format!("held {}", value()),
             Operation::Process { keeps, .. } => format!("process {}", self.fingerprint_input(keeps.value)),
             Operation::Decide { state, .. } => format!("decide {}", self.fingerprint_input(state.value)),
+            Operation::Reorder { .. } => format!("reordered {}", value()),
+            Operation::Enrich(_, EnrichInput::Repartition) => "enrich".to_owned(),
             Operation::Dedupe { .. } => "once".to_owned(),
             Operation::Join(Join { within: Some(_), .. }) => self
                 .processor

@@ -83,13 +83,10 @@ impl Flow<'_> {
 
     /// Whether a `process` stage, in which a tombstone deletes the state of its key, is downstream of a stage.
     fn leads_to_process(&self, index: usize) -> bool {
-        let readers = self.processor.flow.iter().enumerate();
-        let mut readers = readers.filter(|(_, stage)| stage.inputs.iter().any(|input| input.value.0 == index));
-        readers.any(|(reader, stage)| match stage.operation {
-            Operation::Process { .. } => true,
-            Operation::Aggregate(_) | Operation::FlatMap { .. } | Operation::Join(_) => false,
-            _ => self.leads_to_process(reader),
-        })
+        let drops =
+            |it: &Operation| matches!(it, Operation::Aggregate(_) | Operation::FlatMap { .. } | Operation::Join(_));
+        let mut reached = self.reached_from(index, |operation| !drops(operation)).into_iter();
+        reached.any(|reader| matches!(self.processor.flow[reader].operation, Operation::Process { .. }))
     }
 
     /// `key_by` over a table: a row is retracted from its previous group, and is in no group while its key is null.

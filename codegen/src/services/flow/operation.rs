@@ -60,7 +60,12 @@ impl Flow<'_> {
                 Some(self.stage_function(index, &doc, &body))
             }
             (Operation::Suppress { wait }, Some(from)) => Some(self.suppress(index, from, *wait)),
-            (Operation::Enrich(_), Some(from)) => Some(self.enrich(index, from)),
+            (Operation::Enrich(..), Some(from)) => Some(self.enrich(index, from)),
+            (Operation::Reorder { .. }, Some(_)) => Some(self.reorder(index)),
+            (Operation::Repartition, Some(_)) => {
+                let doc = format!(" Stage `{name}`: writes the input of an `enrich` to a repartition topic.");
+                Some(self.stage_function(index, &doc, &self.forward(index, &quote!(key), &quote!(event))))
+            }
             (Operation::Filter { predicate }, Some(from)) => {
                 let doc =
                     format!(" Stage `{name}`: forwards the records for which `{}` is true.", one_line(&predicate.text));

@@ -130,7 +130,8 @@ impl Flow<'_> {
 
     /// Whether downstream stages observe only the last value, when a stage emits several values for a key and window at once.
     fn only_last_value_is_observed(&self, stage: usize, has_windows: bool) -> bool {
-        self.declared_readers(stage).all(|reader| match &self.processor.flow[reader].operation {
+        let reached = self.reached_from(stage, |operation| matches!(operation, Operation::Map { .. }));
+        reached.into_iter().all(|reader| match &self.processor.flow[reader].operation {
             // A dynamically chosen topic or partition can depend on a skipped intermediate value.
             Operation::Sink(Sink { topics, choice: None, partition: None, .. }) => {
                 if has_windows {
@@ -140,7 +141,7 @@ impl Flow<'_> {
                     self.processor.writes_updates(StageId(reader))
                 }
             }
-            Operation::Map { .. } => self.only_last_value_is_observed(reader, has_windows),
+            Operation::Map { .. } => true,
             _ => false,
         })
     }
@@ -300,7 +301,7 @@ impl Flow<'_> {
         aggregate: &Aggregate,
         results: &[AggregateResult<'_>],
     ) -> Option<(Literal, Vec<TokenStream>)> {
-        let identity = self.names.topology.declared_identities(self.service).remove(&StageId(index))?;
+        let identity = self.identities.get(&StageId(index))?;
         let mut stage = vec![self.processor.flow[index].origin().to_string()];
         stage.extend(aggregate.window.iter().map(|window| {
             let zone = window.time_zone.as_ref().map_or("UTC", |zone| zone.name());
@@ -337,7 +338,7 @@ fn is_mergeable(result: &AggregateResult<'_>) -> bool {
         Function::Sum => !result.is_floating_point(),
         // A partial aggregate has no schema ids, so a stored record could not follow a change of its schema.
         Function::First | Function::Last | Function::MinBy | Function::MaxBy => result.stores_scalars(),
-        Function::Collect | Function::Fold => false,
+        Function::Collect | Function::CollectSet | Function::Fold => false,
     })
 }
 

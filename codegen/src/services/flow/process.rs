@@ -38,6 +38,40 @@ impl Flow<'_> {
         quote!(#all #one)
     }
 
+    /// The function that buffers the input of a `process` with `grace`.
+    pub(super) fn reorder(&self, index: usize) -> TokenStream {
+        let (store, name) = (self.stages.stage(index), self.name(index));
+        let row = self.to_stored_option(self.processor.flow[index].value, self.properties[index].tombstones);
+        let body = quote! {
+            state.#store.join_left(key, output.time(), &#row);
+            if state.#store.was_late() {
+                output.late(#name);
+            }
+            Ok(())
+        };
+        self.stage_function(index, &format!(" Stage `{name}`: buffers each record for the grace period."), &body)
+    }
+
+    /// Emits the buffered records whose grace period has ended. `before_each` runs before each.
+    pub(super) fn emit_reordered(&self, index: usize, from: StageId, before_each: &TokenStream) -> TokenStream {
+        let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(due.key)));
+        let event = self.borrow_stored(self.processor.flow[index].value, &quote!(row));
+        let event = if self.properties[index].tombstones {
+            quote!(let event = #event;)
+        } else {
+            quote!(let Some(event) = #event else { continue };)
+        };
+        let forward = self.forward(index, &key, &quote!(event));
+        quote! {
+            for due in state.#store.over(time) {
+                #before_each
+                let row = due.left.flatten();
+                #event
+                output.at(due.time, |output| #forward)?;
+            }
+        }
+    }
+
     /// Fires every timer that is due. `before_each` runs before each timer.
     pub(super) fn timers(&self, index: usize, from: StageId, before_each: &TokenStream) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
@@ -70,11 +104,15 @@ impl Flow<'_> {
         } else {
             called(quote!(kept.value))
         };
-        let forward = self.forward(index, &quote!(key), &quote!(&event));
+        let emitted = match self.processor.flow[index].value {
+            Payload::String | Payload::Bytes => quote!(event.as_deref()),
+            _ => quote!(event.as_ref()),
+        };
+        let forward = self.forward(index, &quote!(key), &emitted);
         let body = quote! {
             let mut kept = state.#store.turn(key, output.time());
             #called
-            state.#store.put(key, kept).try_for_each(|event| { #forward })
+            state.#store.finish(key, kept).try_for_each(|event| { #forward })
         };
         let doc = format!(" Stage `{}`: evaluates the expression once and forwards its output.", self.name(index));
         self.signature(&quote!(fn #call), &doc, &key, ("event", &quote!(Option<#event>)), index, &body)

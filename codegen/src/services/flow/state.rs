@@ -49,13 +49,14 @@ impl StateNames {
         let has_own = |stage: usize| matches!(processor.flow[stage].operation, Operation::Aggregate(_));
         let [accumulators, partials] = ["Kept", "Partial"].map(|what| {
             let stages =
-                (0..processor.flow.len()).map(|stage| has_own(stage).then(|| stages.type_of(stage, what, &taken)));
+                stages.types(what, &taken).into_iter().enumerate().map(|(stage, name)| has_own(stage).then_some(name));
             let names: Vec<Option<Ident>> = stages.collect();
             taken.extend(names.iter().flatten().map(ToString::to_string));
             names
         });
         let first = |part: &Part| part.stages.iter().copied().find(has_state);
-        let parts = parts.iter().map(|part| Some(stages.type_of(first(part)?.0, "State", &taken))).collect();
+        let states = stages.types("State", &taken);
+        let parts = parts.iter().map(|part| Some(states[first(part)?.0].clone())).collect();
         Self { parts, accumulators, partials }
     }
 }
@@ -65,15 +66,14 @@ pub(in crate::internal::services) fn module(flow: &Flow<'_>, service: &Service) 
     if !flow.processor.has_state() {
         return None;
     }
-    let topics = flow.names.topology.flow_topics(service);
-    let constants = topics.iter().filter_map(|topic| flow.internal_topic(service, topic));
+    let constants = flow.topics.iter().filter_map(|topic| flow.internal_topic(service, topic));
     let accumulators = flow.processor.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
         Operation::Aggregate(aggregate) => flow.accumulator_definition(index, aggregate),
         _ => None,
     });
-    let identities = flow.names.topology.declared_identities(service);
     let parts = flow.parts.iter().zip(&flow.state.parts);
-    let parts = parts.filter_map(|(part, name)| Some(flow.part_state(part, name.as_ref()?, &topics, &identities)));
+    let parts =
+        parts.filter_map(|(part, name)| Some(flow.part_state(part, name.as_ref()?, &flow.topics, &flow.identities)));
     let title = format!(" The state stores and internal topics of `{}`.", service.name);
     Some(parse_quote! {
         #![doc = #title]
@@ -377,6 +377,15 @@ impl Flow<'_> {
                     quote!(stream::StreamJoin<#key, #row, ()>),
                     quote!(stream::StreamJoin::new(#fingerprint, #within, stream::Join::Left)),
                 )
+            }
+            Operation::Reorder { grace } => {
+                let grace = milliseconds(*grace);
+                let within = quote!(stream::JoinWindow { before: 0, after: 0, grace: #grace });
+                let new = quote!(stream::StreamJoin::new(#fingerprint, #within, stream::Join::Left));
+                (quote!(stream::StreamJoin<#key, Option<#value>, ()>), new)
+            }
+            Operation::Enrich(..) => {
+                (quote!(stream::Table<format::Bytes, ()>), quote!(stream::Table::new(#fingerprint)))
             }
             Operation::Aggregate(aggregate) => {
                 let accumulator = self.state.accumulators[id.0].as_ref()?;

@@ -56,7 +56,7 @@ impl Flow<'_> {
         results: &[AggregateResult<'_>],
     ) -> Option<TokenStream> {
         let is_read = |stage: &usize| self.subtotal_readers(*stage).iter().any(|(reader, _)| *reader == index);
-        (0..self.processor.flow.len()).find(is_read)?;
+        self.processor.flow[index].inputs.iter().map(|input| input.value.0).find(is_read)?;
         let mut inputs = vec![format!("subtotal {}", self.processor.flow[index].origin())];
         inputs.extend(results.iter().filter_map(|result| result.fingerprint_input(self.names)));
         let fingerprint = Literal::u32_unsuffixed(hash(&inputs.join("\n")));

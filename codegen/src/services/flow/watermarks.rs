@@ -35,7 +35,9 @@ impl Flow<'_> {
         let fire = if self.fires(*stage) { quote!(Some(flow::#function)) } else { quote!(None) };
         let drops_late = matches!(
             operation,
-            Operation::Aggregate(Aggregate { window: Some(_), .. }) | Operation::Join(Join { within: Some(_), .. })
+            Operation::Aggregate(Aggregate { window: Some(_), .. })
+                | Operation::Join(Join { within: Some(_), .. })
+                | Operation::Reorder { .. }
         );
         quote! {
             .watermark(topology_runtime::stream::Watermark {
@@ -114,10 +116,12 @@ impl Flow<'_> {
     fn topic_name(&self, topic: InputTopic) -> String {
         match topic {
             InputTopic::Declared(topic) => self.names.topology[topic].name.to_string(),
-            InputTopic::Internal(role) => {
-                let topics = self.names.topology.flow_topics(self.service);
-                topics.iter().find(|topic| topic.role == role).map(|topic| topic.name.to_string()).unwrap_or_default()
-            }
+            InputTopic::Internal(role) => self
+                .topics
+                .iter()
+                .find(|topic| topic.role == role)
+                .map(|topic| topic.name.to_string())
+                .unwrap_or_default(),
         }
     }
 
@@ -140,10 +144,12 @@ impl Flow<'_> {
             _ if self.has_ttl(index) => self.expire_due_rows(index, &before_each),
             Operation::Aggregate(aggregate) => self.emit_closed_windows((index, from), aggregate, &before_each),
             Operation::Suppress { .. } => self.emit_due_updates(index, from, &before_each),
+            Operation::Reorder { .. } => self.emit_reordered(index, from, &before_each),
             Operation::Process { .. } => self.timers(index, from, &before_each),
             _ => quote!(for pair in state.#store.over(time) { #before_each #pair(&pair, state, output)?; }),
         };
-        let needs_time = !matches!(stage.operation, Operation::Join(_)) && !self.has_ttl(index);
+        let needs_time =
+            !matches!(stage.operation, Operation::Join(_) | Operation::Reorder { .. }) && !self.has_ttl(index);
         let pass = needs_time.then(|| quote!(state.#store.pass(time);));
         let (name, state) = (self.stages.tick(index), self.properties[index].state.as_ref()?);
         let doc = format!(" Stage `{}`: emits the results that are due at the watermark `time`.", self.name(index));

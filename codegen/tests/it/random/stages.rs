@@ -34,8 +34,8 @@ pub(super) const OPERATORS: [&str; 20] = [
 const KEYS: [&str; 9] = ["string", "string", "int", "long", "bytes", "narrow", "narrow", "message", "none"];
 const VALUES: [&str; 11] =
     ["wide", "wide", "wide", "narrow", "hiding", "message", "object", "string", "bytes", "int", "long"];
-const FUNCTIONS: [&str; 10] =
-    ["count", "sum", "avg", "min", "max", "first", "last", "collect", "count_distinct", "fold"];
+const FUNCTIONS: [&str; 11] =
+    ["count", "sum", "avg", "min", "max", "first", "last", "collect", "collect_set", "count_distinct", "fold"];
 const WINDOWS: [&str; 4] = ["tumbling: 1m", "hopping: 2m, every: 1m", "sliding: 1m", "session: 1m"];
 
 /// A seeded generator of stages.
@@ -90,7 +90,7 @@ impl<'n> StageGenerator<'n> {
             let topology = topology?;
             let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
             let inputs: Vec<Input<'_>> = stages
-                .filter(|stage| stage.operation.word() != "sink")
+                .filter(|stage| !matches!(stage.operation.word(), "sink" | "grace" | "repartition"))
                 .map(|stage| Input { topology, stage })
                 .collect();
             self.operation(operator, &inputs, &mut flow)?
@@ -115,7 +115,6 @@ impl<'n> StageGenerator<'n> {
         let reads = |input: &&Input<'_>| match (operator, input.stage.operation.word()) {
             ("else", read) => read == "filter",
             ("late", read) => read == "aggregate",
-            ("enrich", read) => matches!(read, "source" | "filter" | "else"),
             (_, read) => read != "global",
         };
         let candidates: Vec<Input<'_>> = inputs.iter().filter(reads).copied().collect();
@@ -157,7 +156,10 @@ impl<'n> StageGenerator<'n> {
             "peek" => format!("peek: '{}'", self.variable(from)?),
             "dedupe" | "suppress" => format!("{operator}: 1m"),
             "enrich" => format!("enrich: {{}}, into: {into}"),
-            "process" => format!("process: 'stage.cancel_timer()', state: {}, into: {into}", self.pick(&VALUES)?),
+            "process" => {
+                let (state, grace) = (self.pick(&VALUES)?, self.pick(&["", ", grace: 1m"])?);
+                format!("process: 'stage.cancel_timer()', state: {state}, into: {into}{grace}")
+            }
             "map" => format!("map: {}, into: {into}", self.mapping(from, into)?),
             "flat_map" if self.one_in(2) => format!("flat_map: '[{}]', into: {into}", constant(into)),
             "flat_map" => {
@@ -215,7 +217,7 @@ impl<'n> StageGenerator<'n> {
             let field = match function.split('(').next()?.rsplit('.').next()? {
                 "count" | "count_distinct" => self.pick(&["count", "time", "total", "time_or_null"])?.to_owned(),
                 "avg" => self.pick(&["value", "value_or_null"])?.to_owned(),
-                name if name == "collect" || function.contains("limit = ") => {
+                name if name.starts_with("collect") || function.contains("limit = ") => {
                     self.pick(&["header", "kept", "rows", "holes", "kept_or_null"])?.to_owned()
                 }
                 _ if !from.has_field(argument) => {

@@ -295,4 +295,6 @@ processors:
       time: { from: minutes, suppress: 10s }
       alone: { from: time, join: passes, kind: outer, within: 1m, into: int, map: event.or(other).unwrap_or_default() }
       called: { from: alone, process: "stage.send(event.unwrap_or_default())", keeps: int, into: int }
-      out: { from: called, sink: numbers }
+      due: { from: called, grace: 1s, process: stage.send_tombstone(), keeps: int, into: int }
+      answer: { from: due, enrich: {}, into: int }
+      out: { from: answer, sink: numbers }

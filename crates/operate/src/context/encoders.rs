@@ -14,11 +14,11 @@ use records::sample::Rng;
 use records::validation::ValidationError;
 use schema::Document;
 use serde_json::{Value, json};
-use topology::internal::ir::{SchemaId, SchemaKind, Side, Topic, Topology};
+use topology::internal::ir::{self, SchemaId, SchemaKind, Side, Topic, Topology};
 
 use super::json_key::JsonKey;
 use super::key_subject::KeySubject;
-use super::{ClusterContext, payload, schemas};
+use super::{ClusterContext, payload, record_payload, schemas};
 use crate::failure::Failure;
 
 /// The encoders for the keys or the values of a topic: one for each type that the topic allows.
@@ -163,6 +163,25 @@ impl Encoders {
             choices.push(Choice::plain(payload(topic, side)));
         }
         Ok(Self::of(choices))
+    }
+
+    /// Builds the encoders of a type that has no topic. `id` maps a schema and its index in the type to its id.
+    pub(crate) fn of_type(
+        topology: &Topology,
+        (payload, side): (ir::Payload, Side),
+        id: impl Fn(SchemaId, u32) -> u32,
+    ) -> Result<Self, ValidationError> {
+        let choice = |(schema, index): (SchemaId, u32)| {
+            let document = Document::clone(&topology[schema].document);
+            let encoder = Encoder::of(document, id(schema, index), message(topology, schema))?;
+            let is_unframed = side == Side::Key && topology.is_plain_key(payload);
+            let encoder = if is_unframed { encoder.without_schema_id() } else { encoder };
+            let (subject, name) = (topology[schema].name.to_string(), simple_name(topology, schema));
+            Ok(Choice { subject, name, encoder, encoding: Encoding::of(topology, schema, side), headers: Vec::new() })
+        };
+        let choices: Vec<_> =
+            topology.schemas_of(payload).into_iter().zip(0..).map(choice).collect::<Result<_, ValidationError>>()?;
+        Ok(Self::of(if choices.is_empty() { vec![Choice::plain(record_payload(payload))] } else { choices }))
     }
 
     /// Parses a command-line argument or a line of a file.

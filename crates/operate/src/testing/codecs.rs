@@ -10,7 +10,7 @@ use records::validation::ValidationError;
 use schema::Document;
 use schema::internal::CollectMap as _;
 use serde_json::Value;
-use topology::internal::ir::{Datum, Partitioner, Side, TopicId, Topology};
+use topology::internal::ir::{Datum, Partitioner, SchemaId, Side, TopicId, Topology};
 
 use crate::failure::Failure;
 use crate::operations::context::{self, Encoders};
@@ -20,6 +20,8 @@ use crate::operations::context::{self, Encoders};
 pub(super) struct TopicCodecs {
     /// The schema id of every subject, assigned here because there is no registry.
     pub(super) ids: BTreeMap<String, u32>,
+    /// The same ids by schema.
+    pub(super) schema_ids: BTreeMap<SchemaId, u32>,
     topics: BTreeMap<TopicId, (String, [Codec; 2])>,
     decoder: Decoder<DeclaredSchemas>,
     /// The record name of each schema id.
@@ -86,7 +88,7 @@ impl TopicCodecs {
                 topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));
             }
         }
-        Ok(Self { ids, topics, decoder, names })
+        Ok(Self { ids, schema_ids: first_ids, topics, decoder, names })
     }
 
     fn codec(&self, topic: TopicId, side: Side) -> &Codec {
@@ -103,12 +105,7 @@ impl TopicCodecs {
 
     /// Converts a value of a test to JSON. In a topic of strings, every scalar is a string.
     pub(super) fn value(&self, topic: TopicId, side: Side, datum: &Datum) -> Value {
-        let encoders = &self.codec(topic, side).encoders;
-        let json = datum.to_json();
-        match datum.text() {
-            Some(text) if encoders.is_text() || encoders.is_unquoted_string(text, Some(&json)) => text.into(),
-            _ => encoders.with_full_name(json),
-        }
+        json(&self.codec(topic, side).encoders, datum)
     }
 
     /// Parses the key of an expected table row.
@@ -172,5 +169,13 @@ impl TopicCodecs {
     pub(super) fn with(&mut self, topic: TopicId, actual: &Value, part: &Value) -> Option<Value> {
         let bytes = self.write(topic, Side::Value, &laid_over(actual, part)).ok()?;
         Some(self.read(topic, Side::Value, bytes.as_deref()))
+    }
+}
+
+pub(super) fn json(encoders: &Encoders, datum: &Datum) -> Value {
+    let json = datum.to_json();
+    match datum.text() {
+        Some(text) if encoders.is_text() || encoders.is_unquoted_string(text, Some(&json)) => text.into(),
+        _ => encoders.with_full_name(json),
     }
 }

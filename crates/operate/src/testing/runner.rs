@@ -13,6 +13,7 @@ use topology::internal::ir::{FailureRole, Test, TestPartitions};
 
 use super::codecs::TopicCodecs;
 use super::script::{Line, PartitionCounts, STEP_HEADER, Script};
+use super::stubs;
 use crate::failure::Failure;
 use crate::operations::program::ServiceProgram;
 
@@ -56,7 +57,13 @@ impl ServiceProgram<'_> {
         partitions: TestPartitions,
         codecs: &TopicCodecs,
     ) -> Result<TestOutput, Failure> {
-        let script = Script::of(test, self.service, &self.partition_counts(partitions), codecs)?;
+        let mut script = Script::of(test, self.service, &self.partition_counts(partitions), codecs)?;
+        if let Some((processor, own)) =
+            self.service.processor().and_then(|it| Some((it, it.stubs.get(&test.name.value)?)))
+        {
+            let documents = own.iter().map(|stub| stubs::document(self.topology, processor, stub, codecs));
+            script.head["stubs"] = documents.collect::<Result<_, _>>().map_err(|it| Failure::findings(it.message))?;
+        }
         let mut output = TestOutput::default();
         let mut state = Value::Null;
         for lines in &script.processes {

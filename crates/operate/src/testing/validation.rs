@@ -9,6 +9,7 @@ use topology::internal::ir::{
 use topology::source::Location;
 
 use super::codecs::TopicCodecs;
+use super::stubs;
 use crate::failure::Failure;
 
 /// Returns a diagnostic for every key or value of a test that does not match its topic.
@@ -21,6 +22,11 @@ pub fn validate(topology: &Topology) -> Result<Vec<Diagnostic>, Failure> {
     let mut validator = Validator { topology, codecs: TopicCodecs::of(topology)?, findings: Vec::new() };
     for test in tested.iter().flat_map(|processor| &processor.tests) {
         validator.test(test);
+    }
+    for processor in tested {
+        let stubs = processor.stubs.values().flatten();
+        let documents = stubs.map(|stub| stubs::document(topology, processor, stub, &validator.codecs));
+        validator.findings.extend(documents.filter_map(|document| Some(*document.err()?)));
     }
     Ok(validator.findings)
 }

@@ -103,7 +103,7 @@ impl<'t> BackfillScope<'t> {
             let holds_back = operation.holds_back().is_some() && !matches!(operation, Operation::Aggregate(_));
             if holds_back && affected.contains(&id) && self.reaches_kept_results(id) {
                 warnings.insert(format!("the results that stage `{name}` holds back may be lost or repeated"));
-            } else if matches!(operation, Operation::Enrich(_)) {
+            } else if matches!(operation, Operation::Enrich(..)) {
                 warnings.insert(format!("stage `{name}` would repeat its call for every record"));
             }
         }
@@ -205,7 +205,7 @@ impl<'t> BackfillScope<'t> {
         match &self.stage(reader).operation {
             _ if self.is_lookup(input, reader) => false,
             Operation::Aggregate(_) => self.processor.applies_retractions(reader, &self.modes),
-            Operation::Table { .. } | Operation::Suppress { .. } => true,
+            Operation::Table { .. } | Operation::Suppress { .. } | Operation::Enrich(..) => true,
             operation => !operation.has_state() || operation.refers(),
         }
     }

@@ -281,7 +281,7 @@ impl<'t> Analysis<'t> {
             };
             let kind = format!(
                 "{} {}",
-                self.processor.stores_all_values(id, outcome),
+                self.processor.stores_all(id, outcome, &self.retractions.modes),
                 aggregate.nullable_fields.contains(&name)
             );
             let format = digest([function_name(outcome), &outcome.selection(), &kind, value_type.unwrap_or_default()]);

@@ -68,7 +68,12 @@ pub fn stores_downstream(topology: &Topology, topic: &str) -> BTreeSet<(String, 
 fn ignores_repeats(operation: &Operation) -> bool {
     let is_idempotent = |outcome: &Outcome| match outcome {
         Outcome::Function { function, ranking, .. } => match function {
-            Function::Min | Function::Max | Function::First | Function::Last | Function::CountDistinct => true,
+            Function::Min
+            | Function::Max
+            | Function::First
+            | Function::Last
+            | Function::CountDistinct
+            | Function::CollectSet => true,
             Function::MinBy | Function::MaxBy => ranking.as_ref().is_some_and(|ranking| ranking.limit.is_none()),
             Function::Count | Function::Sum | Function::Average | Function::Collect | Function::Fold => false,
         },
@@ -76,8 +81,12 @@ fn ignores_repeats(operation: &Operation) -> bool {
     };
     match operation {
         Operation::Aggregate(aggregate) => aggregate.results.iter().all(|(_, outcome)| is_idempotent(outcome)),
-        // These only drop or delay records.
-        Operation::Dedupe { .. } | Operation::Suppress { .. } | Operation::Join(Join { within: None, .. }) => true,
+        // These only drop, delay or map records.
+        Operation::Dedupe { .. }
+        | Operation::Suppress { .. }
+        | Operation::Reorder { .. }
+        | Operation::Enrich(..)
+        | Operation::Join(Join { within: None, .. }) => true,
         _ => false,
     }
 }
@@ -97,9 +106,8 @@ fn earlier_rows(processor: &Processor) -> Vec<BTreeSet<(StageId, bool)>> {
             if reads_earlier_rows(processor, StageId(index), &modes) {
                 let is_lookup =
                     side == 1 && matches!(stage.operation, Operation::Join(Join { within: None, on: None, .. }));
-                let stores = processor.stores_of(input);
-                earlier[index]
-                    .extend(current[input.0].iter().map(|table| (*table, is_lookup && stores.contains(table))));
+                let stores = if is_lookup { processor.stores_of(input) } else { BTreeSet::new() };
+                earlier[index].extend(current[input.0].iter().map(|table| (*table, stores.contains(table))));
             } else {
                 current[index] = &current[index] | &current[input.0];
             }

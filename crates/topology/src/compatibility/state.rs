@@ -442,7 +442,7 @@ pub(super) fn described_key(topology: &Topology, key: Payload) -> String {
 /// The types of the values that a stage stores as complete records, rather than in accumulators.
 pub(super) fn stored_values(processor: &Processor, stage: &Stage) -> Vec<Payload> {
     match &stage.operation {
-        Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
+        Operation::Aggregate(_) | Operation::Dedupe { .. } | Operation::Enrich(..) => Vec::new(),
         Operation::Join(Join { within: Some(_), .. }) => processor.inputs(stage).map(|side| side.value).collect(),
         Operation::Join(Join { grace: Some(_), .. }) => {
             processor.inputs(stage).take(1).map(|stream| stream.value).collect()

@@ -20,4 +20,12 @@ pub(super) const RULES: &[Rule] = &[
         example: "",
         fix: "",
     },
+    Rule {
+        code: "flow::enrich-too-late",
+        severity: Severity::Warning,
+        summary: "No longer reported: an `enrich` downstream of a stage other than a `source` and its filters.",
+        why: "Such an `enrich` reads a repartition topic. Remove the code from `allow`.",
+        example: "",
+        fix: "",
+    },
 ];

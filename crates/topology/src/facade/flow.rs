@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::aggregate::Outcome;
 use super::operation::Operation;
 use super::view::{Named, Node, View};
 use crate::expression::Expression;
 use crate::internal::ir::{
     self, ChangelogMode, Enrich, EventTime, ExpressionRole, FieldMapping, FlowRole, Functions, Gives, Input, Medium,
-    Outcome, Payload, Reading, RecordContext, Schedule, StageId, Test, TopicId, Upcast, Updates, Window,
+    Payload, Reading, RecordContext, Schedule, StageId, Test, TopicId, Upcast, Updates, Window,
 };
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
@@ -39,7 +40,7 @@ view! {
         /// The stages; every stage comes after those that it reads.
         pub flow: Vec<Stage>,
     }
-    retained { dependencies, unknown_fields }
+    retained { dependencies, stubs, unknown_fields }
 }
 
 view! {
@@ -163,7 +164,7 @@ impl Processor {
 
         /// Whether an aggregate function stores all its input values, so that it can find the next result when the
         /// current one is retracted.
-        fn stores_all_values(stage: StageId, outcome: &Outcome) -> bool;
+        fn stores_all_values(stage: StageId, outcome: &Outcome as view) -> bool;
 
         /// The stages that store the rows of `stage`.
         fn stores_of(stage: StageId) -> BTreeSet<StageId>;
@@ -229,7 +230,7 @@ impl Processor {
         std::iter::successors(from(stage), move |(_, stage)| from(stage))
     }
 
-    /// The nearest upstream stage that does more than filter or peek. For an `enrich`, this must be a source.
+    /// The nearest upstream stage that does more than filter or peek.
     pub fn chosen_from<'p>(&'p self, stage: &'p Stage) -> Option<&'p Stage> {
         self.upstream(stage).map(|(_, stage)| stage).find(|stage| !stage.operation.chooses())
     }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use super::aggregate::{Aggregate, Outcome, Results};
 use super::view::View;
 use crate::expression::Expression;
 use crate::internal::ir::{
-    self, Aggregate, Enrich, ExpressionRole, Join, Mapping, Outcome, Payload, Results, Sink, TopicId, Upcast, mapped,
+    self, Enrich, EnrichInput, ExpressionRole, Join, Mapping, Payload, Sink, TopicId, Upcast, mapped,
 };
 use crate::source::Spanned;
 
@@ -117,12 +118,10 @@ macro_rules! convert {
             $from::Peek { effect } => $to::Peek { effect },
             $from::Map { mapping, into } => $to::Map { mapping, into },
             $from::FlatMap { values, into } => $to::FlatMap { values, into },
-            $from::Enrich(settings) => $to::Enrich(settings),
             $from::KeyBy { key, into } => $to::KeyBy { key, into },
             $from::Merge => $to::Merge,
             $from::Dedupe { within } => $to::Dedupe { within },
             $from::Suppress { wait } => $to::Suppress { wait },
-            $from::Aggregate(settings) => $to::Aggregate(settings),
             $from::Late => $to::Late,
             $from::Join(settings) => $to::Join(settings),
             $from::Process { step, keeps, into } => $to::Process { step, keeps, into },
@@ -136,17 +135,31 @@ macro_rules! convert {
 impl View for Operation {
     type Model = ir::Operation;
 
-    /// A newer operation is shown as the released one with the same inputs, state and output mode.
+    /// A newer operation is shown as the closest released one with the same inputs.
     fn of(model: &ir::Operation) -> Self {
         use ir::Operation as Model;
-        convert!(model.clone(), Model => Self;)
+        convert!(model.clone(), Model => Self;
+            Model::Enrich(settings, _) => Self::Enrich(settings),
+            Model::Aggregate(settings) => Self::Aggregate(Aggregate::of(&settings)),
+            Model::Repartition => Self::ToStream,
+            Model::Reorder { grace } => Self::Suppress { wait: grace },
+        )
     }
 
     fn to_model(&self, original: Option<&ir::Operation>) -> ir::Operation {
         use ir::Operation as Model;
         match original {
             Some(original) if Self::of(original) == *self => original.clone(),
-            _ => convert!(self.clone(), Self => Model;),
+            _ => convert!(self.clone(), Self => Model;
+                Self::Enrich(settings) => match original {
+                    Some(Model::Enrich(_, input)) => Model::Enrich(settings, *input),
+                    _ => Model::Enrich(settings, EnrichInput::Source),
+                },
+                Self::Aggregate(settings) => match original {
+                    Some(Model::Aggregate(original)) => Model::Aggregate(settings.to_model(Some(original))),
+                    _ => Model::Aggregate(settings.to_model(None)),
+                },
+            ),
         }
     }
 }

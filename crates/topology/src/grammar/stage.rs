@@ -44,7 +44,11 @@ pub(crate) const STAGE: Shape = Shape {
             Type::Either(&[Type::Duration, Type::Mapping(&WITHIN)]),
             "The maximum time between the two records of a stream-stream join.",
         ),
-        key("grace", Type::Duration, "How long a join with a versioned table waits for out-of-order rows."),
+        key(
+            "grace",
+            Type::Duration,
+            "How long a `process`, or a join with a versioned table, waits for out-of-order records.",
+        ),
         key("process", Type::Expression, "Custom logic with per-key state and timers."),
         key("state", PAYLOAD, "The state type of a `process`."),
         key(

@@ -26,6 +26,11 @@ pub(crate) const TEST: Shape = Shape {
             ),
             "The output of each topic: a list of all its records, or the latest value of some keys.",
         ),
+        key(
+            "stubs",
+            Type::Map(MapKey::Reference(Symbol::Stage), &Type::List(&Type::Mapping(&STUB))),
+            "For an `enrich` stage, the answers that replace its calls. The first that matches applies.",
+        ),
         key("dead_letters", Type::List(&Type::Mapping(&DEAD_LETTER)), "All records that are dead-lettered."),
         key("rejected", Type::List(&Type::Mapping(&REJECTED)), "All commands that an aggregate rejects."),
         key("partitions", word::<TestPartitions>(), "With `1`, every topic has one partition. Default: `declared`."),
@@ -45,3 +50,12 @@ pub(crate) const EXPECTED: Shape = Shape { noun: "a record of test", keys: &[KEY
 pub(crate) const REJECTED: Shape = Shape { noun: "a rejected command of test", keys: &[KEY, VALUE, ERROR], later: &[] };
 pub(crate) const DEAD_LETTER: Shape =
     Shape { noun: "a dead letter of test", keys: &[IN, KEY, VALUE, ERROR], later: &[] };
+pub(crate) const STUB: Shape = Shape {
+    noun: "a stub of test",
+    keys: &[
+        key("key", Type::Any, "The key of the records that it answers. Default: any key."),
+        key("value", Type::Any, "The value that the call returns."),
+        key("error", Type::Text, "The reason with which the call rejects its record, in place of `value`."),
+    ],
+    later: &[],
+};

@@ -83,6 +83,8 @@ pub enum Function {
     Last,
     /// A list of all values.
     Collect,
+    /// A sorted list of the distinct values.
+    CollectSet,
     /// The number of distinct values.
     CountDistinct,
     /// A custom expression over each record and the previous result.
@@ -148,7 +150,7 @@ pub enum Emit {
 
 impl Function {
     /// Every function by its name in expressions.
-    pub const ALL: [(&'static str, Self); 12] = [
+    pub const ALL: [(&'static str, Self); 13] = [
         ("count", Self::Count),
         ("sum", Self::Sum),
         ("avg", Self::Average),
@@ -159,13 +161,17 @@ impl Function {
         ("first", Self::First),
         ("last", Self::Last),
         ("collect", Self::Collect),
+        ("collect_set", Self::CollectSet),
         ("count_distinct", Self::CountDistinct),
         ("fold", Self::Fold),
     ];
 
     /// Whether the function supports retraction without a `remove` expression.
     pub fn can_forget(self) -> bool {
-        matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect | Self::MinBy | Self::MaxBy)
+        matches!(
+            self,
+            Self::Count | Self::Sum | Self::Average | Self::Collect | Self::CollectSet | Self::MinBy | Self::MaxBy
+        )
     }
 
     /// Whether the function can support retraction by storing every input value. The values are stored only in flows
@@ -176,7 +182,7 @@ impl Function {
 
     /// Whether the function has no result before its first record.
     pub fn needs_a_record(self) -> bool {
-        !matches!(self, Self::Count | Self::Sum | Self::Collect | Self::CountDistinct)
+        !matches!(self, Self::Count | Self::Sum | Self::Collect | Self::CollectSet | Self::CountDistinct)
     }
 
     /// Its name in expressions.
@@ -202,10 +208,10 @@ impl Outcome {
         }
     }
 
-    /// The function to use for type checking. A top N is typed like `collect`, because its result is a list.
+    /// The function to use for type checking. A top N and a set are typed like `collect`, because they are lists.
     pub fn typed_as(&self) -> Option<Function> {
         let Self::Function { function, .. } = self else { return None };
-        Some(if self.limit().is_some() { Function::Collect } else { *function })
+        Some(if self.limit().is_some() || *function == Function::CollectSet { Function::Collect } else { *function })
     }
 
     /// Its `filter`, ranking and limit as text that ignores formatting; empty if it has none of them.

@@ -176,7 +176,8 @@ impl Processor {
                 RowKey::Key | RowKey::Window => input.derived(),
                 RowKey::Merged | RowKey::Regrouped => input.without_retractions(id),
             }),
-            Operation::Dedupe { .. } => input().map(|input| input.without_retractions(id)),
+            Operation::Repartition => input().map(Updates::derived),
+            Operation::Dedupe { .. } | Operation::Enrich(..) => input().map(|input| input.without_retractions(id)),
             Operation::Merge => merged(id, stage.inputs.iter().map(|input| modes[input.value.0])),
             Operation::Join(join @ Join { within: None, .. }) => {
                 let other = stage.inputs.get(1)?.value;
@@ -185,7 +186,7 @@ impl Processor {
             Operation::Join(_)
             | Operation::Source { .. }
             | Operation::ToStream
-            | Operation::Enrich(_)
+            | Operation::Reorder { .. }
             | Operation::Late
             | Operation::Process { .. }
             | Operation::Decide { .. }

@@ -4,7 +4,7 @@
 //! before. Rows store neither their time nor their window. Each is therefore available only if nothing is retracted, or
 //! if it is the same for all versions of a row.
 
-use super::{ChangelogMode, Emit, Join, Operation, Processor, StageId, WindowShape};
+use super::{ChangelogMode, Emit, EnrichInput, Join, Operation, Processor, WindowShape};
 
 /// The properties of a record that the expressions of a stage can use besides its key, value and headers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,19 +33,26 @@ impl Processor {
         let modes = self.changelog_modes();
         // A filter upstream of an `enrich` stage gets no event time, because it also runs ahead of the flow to select
         // the records for the external call.
-        let runs_ahead = |id: StageId| {
-            self.enrichers().any(|(enrich, _)| self.upstream(self.stage(enrich)).any(|(upstream, _)| upstream == id))
-        };
+        let mut runs_ahead = vec![false; self.flow.len()];
+        for (index, stage) in self.flow.iter().enumerate().rev() {
+            let is_on_the_way =
+                runs_ahead[index] || matches!(stage.operation, Operation::Enrich(_, EnrichInput::Source));
+            stage.inputs.iter().for_each(|input| runs_ahead[input.value.0] |= is_on_the_way);
+        }
+        // For each stage, whether its output has the window of an upstream aggregation.
+        let mut has_window: Vec<bool> = Vec::with_capacity(self.flow.len());
         let contexts = self.flow.iter().enumerate().map(|(index, stage)| {
             let inputs = match &stage.operation {
                 Operation::Join(Join { within: Some(_), .. }) | Operation::Process { .. } => &[][..],
-                Operation::Filter { .. } if runs_ahead(StageId(index)) => &[][..],
+                Operation::Filter { .. } if runs_ahead[index] => &[][..],
                 Operation::Join(_) => &stage.inputs[..1],
                 _ => &stage.inputs[..],
             };
-            // An open session grows, so the window of its previous result is unknown.
-            let is_fixed = self.windows_before(stage).is_some_and(|(_, window)| {
-                window.emit == Emit::Final || !matches!(window.shape, WindowShape::Session(_))
+            let is_fixed = stage.inputs.first().is_some_and(|input| has_window[input.value.0]);
+            has_window.push(match stage.window() {
+                // An open session grows, so the window of its previous result is unknown.
+                Some(window) => window.emit == Emit::Final || !matches!(window.shape, WindowShape::Session(_)),
+                None => is_fixed && stage.operation.filters_or_maps(),
             });
             let is_delayed = stage.operation.has_state();
             RecordContext {

@@ -84,6 +84,7 @@ impl Operation {
                 | Self::Join(Join { within: Some(_), .. } | Join { grace: Some(_), .. })
                 | Self::Dedupe { .. }
                 | Self::Suppress { .. }
+                | Self::Reorder { .. }
                 | Self::Process { .. }
         )
     }

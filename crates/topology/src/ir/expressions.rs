@@ -82,7 +82,9 @@ impl Operation {
             | Self::Global { .. }
             | Self::ToStream
             | Self::Else
-            | Self::Enrich(_)
+            | Self::Enrich(..)
+            | Self::Repartition
+            | Self::Reorder { .. }
             | Self::Merge
             | Self::Dedupe { .. }
             | Self::Suppress { .. }

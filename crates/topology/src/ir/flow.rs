@@ -86,7 +86,15 @@ pub enum Operation {
         into: Spanned<Payload>,
     },
     /// Transforms each value with an async method of the service, which can call external systems.
-    Enrich(Enrich),
+    Enrich(Enrich, EnrichInput),
+    /// Writes the input of an `enrich` to a repartition topic. The resolver derives this stage.
+    Repartition,
+    /// Buffers records for the `grace` of a `process`, emits them in event-time order, and drops those that are late.
+    /// The resolver derives this stage.
+    Reorder {
+        /// How far out of order a record may be.
+        grace: Duration,
+    },
     /// Gives each record a new key.
     KeyBy {
         /// How the key is computed. Only a key with a schema can be mapped field by field.
@@ -152,6 +160,16 @@ pub struct Enrich {
     pub deadline: Option<Duration>,
     /// The output type (`into`).
     pub into: Spanned<Payload>,
+}
+
+/// The topic from which an `enrich` stage starts its calls, ahead of the flow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EnrichInput {
+    /// The topic of a source, with only filters in between.
+    Source,
+    /// A repartition topic. The stage then has an empty state store, because a task that merges the records of several
+    /// upstream tasks records its progress in a changelog.
+    Repartition,
 }
 
 /// The conversion of a legacy event type to a newer one.
@@ -248,7 +266,9 @@ impl Operation {
             Self::Peek { .. } => "peek",
             Self::Map { .. } => "map",
             Self::FlatMap { .. } => "flat_map",
-            Self::Enrich(_) => "enrich",
+            Self::Enrich(..) => "enrich",
+            Self::Repartition => "repartition",
+            Self::Reorder { .. } => "grace",
             Self::KeyBy { .. } => "key_by",
             Self::Merge => "merge",
             Self::Dedupe { .. } => "dedupe",
@@ -277,7 +297,7 @@ impl Operation {
         match self {
             Self::Sink(_) | Self::Peek { .. } => true,
             // These stages are stateful, but their state affects only their output.
-            Self::Dedupe { .. } | Self::Suppress { .. } => false,
+            Self::Dedupe { .. } | Self::Suppress { .. } | Self::Enrich(..) => false,
             _ => self.has_state(),
         }
     }
@@ -290,6 +310,8 @@ impl Operation {
             | Self::Suppress { .. }
             | Self::Aggregate(_)
             | Self::Process { .. }
+            | Self::Reorder { .. }
+            | Self::Enrich(_, EnrichInput::Repartition)
             | Self::Decide { .. } => true,
             Self::Join(join) => join.within.is_some() || join.grace.is_some() || self.refers(),
             Self::Source { .. }
@@ -300,7 +322,8 @@ impl Operation {
             | Self::Peek { .. }
             | Self::Map { .. }
             | Self::FlatMap { .. }
-            | Self::Enrich(_)
+            | Self::Enrich(_, EnrichInput::Source)
+            | Self::Repartition
             | Self::KeyBy { .. }
             | Self::Merge
             | Self::Late

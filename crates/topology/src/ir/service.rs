@@ -3,13 +3,13 @@
 //! Code that runs, draws or counts services uses the methods of [`Service`] for their topics and groups, and does not
 //! match on their kind.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::time::Duration;
 
 use super::{
     Assignor, InheritedHeaders, InternalRetention, Language, Library, Operation, Payload, Setting, Stage, StageId,
-    Test, TopicId, UnknownFields, Upcast, Workload,
+    Stub, Test, TopicId, UnknownFields, Upcast, Workload,
 };
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::secret::is_secret_argument;
@@ -150,6 +150,8 @@ pub struct Processor {
     pub unknown_fields: Option<UnknownFields>,
     /// Its manifest tests.
     pub tests: Vec<Test>,
+    /// The `stubs` of its tests, by the name of the test.
+    pub stubs: BTreeMap<String, Vec<Stub>>,
 }
 
 /// Where a processor stores its state.

@@ -30,7 +30,8 @@ impl Processor {
         })
     }
 
-    fn stores_all(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
+    /// As [`stores_all_values`](Self::stores_all_values), with the changelog modes of the flow.
+    pub fn stores_all(&self, stage: StageId, outcome: &Outcome, modes: &[ChangelogMode]) -> bool {
         let is_ranked = matches!(outcome, Outcome::Function { ranking: Some(_), .. });
         (is_ranked || self.needs_all_values(stage, outcome, modes)) && self.applies_retractions(stage, modes)
     }

@@ -107,7 +107,7 @@ impl Processor {
         let mut has: Vec<bool> = Vec::with_capacity(self.flow.len());
         for stage in &self.flow {
             has.push(match stage.operation {
-                Operation::KeyBy { .. } => true,
+                Operation::KeyBy { .. } | Operation::Repartition => true,
                 Operation::Source { .. } | Operation::Table { .. } | Operation::Global { .. } => false,
                 _ if stage.operation.needs_keys() => false,
                 _ => stage.inputs.iter().any(|input| has[input.value.0]),
@@ -254,6 +254,7 @@ impl Part {
         let has_clock = |stage: &StageId| match &processor.stage(*stage).operation {
             Operation::Table { history, .. } => history.is_some(),
             Operation::Aggregate(aggregate) => aggregate.window.is_some(),
+            Operation::Enrich(..) => false,
             operation => operation.has_state(),
         };
         self.inputs.len() > 1 || self.stages.iter().any(|id| has_clock(id) || processor.stage(*id).ttl.is_some())
@@ -375,25 +376,24 @@ impl Topology {
             topics.max()
         };
         let declared: Vec<Option<NonZeroU32>> = parts.iter().map(declared).collect();
-        let owner = |stage: &StageId| parts.iter().position(|part| part.stages.contains(stage));
+        let mut owners = BTreeMap::new();
+        for (index, part) in parts.iter().enumerate() {
+            owners.extend(part.stages.iter().map(|stage| (*stage, index)));
+        }
         let inherited = |part: &Part, partition_counts: &[Option<NonZeroU32>]| {
             let partition_counts = part.inputs.iter().filter_map(|input| match input {
-                Input::Own(FlowRole::Repartition(stage)) => partition_counts[owner(stage)?],
+                Input::Own(FlowRole::Repartition(stage)) => partition_counts[*owners.get(stage)?],
                 _ => None,
             });
             partition_counts.max()
         };
         // Sub-topologies can form cycles. The counts never decrease between iterations, so the loop terminates.
-        let mut partition_counts = declared.clone();
-        loop {
-            let pass = |(part, declared): (&Part, &Option<NonZeroU32>)| {
-                declared.or_else(|| inherited(part, &partition_counts))
-            };
-            let next: Vec<_> = parts.iter().zip(&declared).map(pass).collect();
-            if next == partition_counts {
-                break;
+        let (mut partition_counts, mut has_changed) = (declared.clone(), true);
+        while std::mem::take(&mut has_changed) {
+            for (index, part) in parts.iter().enumerate() {
+                let count = declared[index].or_else(|| inherited(part, &partition_counts));
+                has_changed |= std::mem::replace(&mut partition_counts[index], count) != count;
             }
-            partition_counts = next;
         }
         partition_counts.into_iter().map(|width| width.unwrap_or(NonZeroU32::MIN)).collect()
     }

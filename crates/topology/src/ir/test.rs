@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Number, Value};
 
-use super::TopicId;
+use super::{StageId, TopicId};
 use crate::source::{Location, Spanned};
 
 /// The code for a test value that does not match the schema of its topic.
@@ -37,6 +37,17 @@ pub struct Test {
     /// Whether the input is a backlog: all records up to the next `wait` or `crash` are written before the first is
     /// processed.
     pub is_backlog: bool,
+}
+
+/// The answer that a test gives in place of some calls of an `enrich` stage.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Stub {
+    /// The stage.
+    pub stage: StageId,
+    /// The key of the records that it answers; `None` for any key.
+    pub key: Option<Datum>,
+    /// The value that the call returns, or the reason why it fails.
+    pub answer: Result<Datum, String>,
 }
 
 /// The partition count of topics in a test.

@@ -14,11 +14,15 @@ impl Operation {
         matches!(self, Self::Filter { .. } | Self::Else | Self::Peek { .. })
     }
 
+    pub(super) fn filters_or_maps(&self) -> bool {
+        self.chooses() || matches!(self, Self::Map { .. })
+    }
+
     /// The longest time by which the stage delays a record after its event time; `None` if it does not wait for stream
     /// time.
     pub fn holds_back(&self) -> Option<Duration> {
         match self {
-            Self::Suppress { wait } => Some(*wait),
+            Self::Suppress { wait } | Self::Reorder { grace: wait } => Some(*wait),
             Self::Aggregate(Aggregate { window: Some(window), .. }) if window.emit == Emit::Final => {
                 let shift = window.time_zone.as_ref().map(TimeZone::largest_shift).unwrap_or_default();
                 Some(window.length().saturating_add(shift).saturating_add(window.grace))
@@ -40,6 +44,7 @@ impl Operation {
             Self::Aggregate(Aggregate { window: Some(window), .. }) => Some(window.grace),
             Self::Join(Join { within: Some(within), .. }) => Some(within.grace),
             Self::Join(Join { grace: Some(grace), .. }) => Some(grace.value),
+            Self::Reorder { grace } => Some(*grace),
             Self::Dedupe { .. } => Some(Duration::ZERO),
             _ => None,
         }
@@ -99,6 +104,12 @@ impl Processor {
         std::iter::successors(from(stage), move |(_, stage)| from(stage))
     }
 
+    /// The stage that `from` names in the manifest, which precedes any derived stage.
+    pub fn written_input<'p>(&'p self, stage: &'p Stage) -> Option<&'p Stage> {
+        let mut upstream = self.upstream(stage).map(|(_, stage)| stage);
+        upstream.find(|stage| !matches!(stage.operation, Operation::Repartition | Operation::Reorder { .. }))
+    }
+
     /// A stage and all stages upstream of it.
     pub fn leading_to(&self, stage: StageId) -> BTreeSet<StageId> {
         self.walk_back(stage, |_| true)
@@ -117,8 +128,7 @@ impl Processor {
 
     /// The nearest upstream stage that does more than filter or map.
     pub fn mapped_from<'p>(&'p self, stage: &'p Stage) -> Option<(StageId, &'p Stage)> {
-        self.upstream(stage)
-            .find(|(_, stage)| !stage.operation.chooses() && !matches!(stage.operation, Operation::Map { .. }))
+        self.upstream(stage).find(|(_, stage)| !stage.operation.filters_or_maps())
     }
 
     /// The windowed aggregate upstream of a stage, if only filters and maps are between them.
@@ -126,11 +136,6 @@ impl Processor {
         let (id, first) = self.mapped_from(stage)?;
         let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &first.operation else { return None };
         Some((id, window))
-    }
-
-    /// The nearest upstream stage that does more than filter or peek. For an `enrich`, this must be a source.
-    pub fn chosen_from<'p>(&'p self, stage: &'p Stage) -> Option<&'p Stage> {
-        self.upstream(stage).map(|(_, stage)| stage).find(|stage| !stage.operation.chooses())
     }
 
     /// For each stage, whether its expressions can see the headers of the consumed record.
@@ -184,7 +189,7 @@ impl Processor {
     /// Its `enrich` stages.
     pub fn enrichers(&self) -> impl Iterator<Item = (StageId, &Enrich)> {
         self.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
-            Operation::Enrich(enrich) => Some((StageId(index), enrich)),
+            Operation::Enrich(enrich, _) => Some((StageId(index), enrich)),
             _ => None,
         })
     }

@@ -209,7 +209,9 @@ impl<'t> Reader<'t> {
 fn drops_late(stage: &Stage) -> bool {
     matches!(
         stage.operation,
-        Operation::Aggregate(Aggregate { window: Some(_), .. }) | Operation::Join(Join { within: Some(_), .. })
+        Operation::Aggregate(Aggregate { window: Some(_), .. })
+            | Operation::Join(Join { within: Some(_), .. })
+            | Operation::Reorder { .. }
     )
 }
 

@@ -1,4 +1,4 @@
-//! Checks how a flow uses its sources: tables, branches, `enrich` stages and repartitioning.
+//! Checks how a flow uses its sources: tables, branches and repartitioning.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::expression::Expression;
@@ -54,20 +54,6 @@ const UNREACHABLE: Rule = Rule {
     ),
 };
 
-const ENRICHES_LATE: Rule = Rule {
-    code: "flow::enrich-too-late",
-    severity: Severity::Error,
-    summary: "An `enrich` downstream of a stage other than a `source` and its filters.",
-    why: "`enrich` makes its calls ahead of time and concurrently, while other stages process one record at a time. \
-          Its input must therefore be known as soon as a record is consumed.",
-    example: flow!(
-        "",
-        "",
-        "      clicks: { source: clicks }\n      twice: { from: clicks, map: event * 2, into: long }\n      counts: { from: twice, enrich: {}, into: long }\n"
-    ),
-    fix: flow!("", "", "      clicks: { source: clicks }\n      counts: { from: clicks, enrich: {}, into: long }\n"),
-};
-
 const HEAVY_REPARTITION: Rule = Rule {
     code: "flow::heavy-repartition",
     severity: Severity::Advice,
@@ -111,19 +97,25 @@ consumers: { log: { topics: [copies] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, ENRICHES_LATE, HEAVY_REPARTITION, WEAK_DURABILITY];
+pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, HEAVY_REPARTITION, WEAK_DURABILITY];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
+        // For each stage, the nearest `else` that its output has passed, with only filters in between.
+        let mut branches: Vec<Option<&Stage>> = Vec::with_capacity(processor.flow.len());
         for stage in &processor.flow {
+            let before = |stage: &Stage| branches[stage.inputs.first()?.value.0];
             findings.extend(match &stage.operation {
                 Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
                     expiring(stage, &topology[topic.value])
                 }
-                Operation::Filter { predicate } => unreachable(processor, stage, predicate),
-                Operation::Enrich(_) => enriches_late(processor, stage),
+                Operation::Filter { predicate } => {
+                    unreachable(processor, (stage, predicate), std::iter::successors(before(stage), |it| before(it)))
+                }
                 _ => None,
             });
+            let is_branch = matches!(stage.operation, Operation::Else);
+            branches.push(if is_branch { Some(stage) } else { before(stage).filter(|_| stage.operation.chooses()) });
         }
         let repartitions = processor.repartitions().into_keys();
         findings.extend(repartitions.filter_map(|stage| heavy(topology, processor, processor.stage(stage))));
@@ -148,11 +140,14 @@ fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
     })
 }
 
-fn unreachable(processor: &Processor, stage: &Stage, predicate: &Expression) -> Option<Diagnostic> {
+/// `branches` are the `else` stages that the records of a filter have passed.
+fn unreachable<'p>(
+    processor: &'p Processor,
+    (stage, predicate): (&Stage, &Expression),
+    branches: impl Iterator<Item = &'p Stage>,
+) -> Option<Diagnostic> {
     let takes_all = |other: &Expression| other.text.trim() == "true" || other.words() == predicate.words();
-    let branches = processor.upstream(stage).map(|(_, stage)| stage).take_while(|stage| stage.operation.chooses());
-    let mut filters =
-        branches.filter(|stage| matches!(stage.operation, Operation::Else)).flat_map(|stage| processor.inputs(stage));
+    let mut filters = branches.flat_map(|stage| processor.inputs(stage));
     let earlier = filters.find_map(|filter| match &filter.operation {
         Operation::Filter { predicate } if takes_all(predicate) => Some(predicate),
         _ => None,
@@ -167,23 +162,11 @@ fn unreachable(processor: &Processor, stage: &Stage, predicate: &Expression) -> 
     )
 }
 
-fn enriches_late(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
-    let before = processor.chosen_from(stage).filter(|before| !matches!(before.operation, Operation::Source { .. }))?;
-    Some(
-        ENRICHES_LATE
-            .finding(format!("stage `{}` cannot enrich the output of a `{}`", stage.name, before.operation.word()))
-            .label(stage.declared, "this stage makes its calls as soon as records are consumed")
-            .label(before.declared, "this stage has not processed the records by then")
-            .note("Only `filter`, `else` and `peek` can be between a `source` and an `enrich`.")
-            .help(format!(
-                "move the `enrich` upstream of `{}`, or write that stage to a topic and read the topic with another \
-                 `source`",
-                before.name
-            )),
-    )
-}
-
 fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
+    // The advice does not apply to the topic of an `enrich`.
+    if matches!(stage.operation, Operation::Repartition) {
+        return None;
+    }
     let (_, source) =
         processor.upstream(stage).find(|(_, stage)| stage.operation.has_state() || stage.inputs.is_empty())?;
     let traffic = topology[source.operation.source()?.value].traffic.as_ref()?;

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 
 use super::MAX_NAME_LENGTH;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::internal::ir::{
-    Aggregate, Medium, Operation, Payload, Processor, Reading, Service, Stage, Topology, WindowShape,
-};
+use crate::internal::ir::{Aggregate, Medium, Operation, Payload, Processor, Service, Stage, Topology, WindowShape};
 use crate::name::TopicName;
 use crate::rule::Rule;
 
@@ -141,7 +139,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(standby_without_state(service, processor));
     }
     for (service, processor) in topology.processors().filter(|(_, processor)| processor.has_state()) {
-        findings.extend(stateful_retry_topics(service, &processor.reading));
+        findings.extend(stateful_retry_topics(service, processor));
         for stage in &processor.flow {
             if matches!(
                 stage.operation,
@@ -189,7 +187,7 @@ fn standby_without_state(service: &Service, processor: &Processor) -> Option<Dia
 }
 
 fn no_key(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
-    let from = processor.inputs(stage).next().filter(|from| from.key == Payload::Nothing)?;
+    let from = processor.written_input(stage).filter(|from| from.key == Payload::Nothing)?;
     Some(
         NO_KEY
             .finding(format!("stage `{}` has no keys, but a stateful stage reads it", from.name))
@@ -224,13 +222,17 @@ fn suppressed(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     )
 }
 
-fn stateful_retry_topics(service: &Service, reading: &Reading) -> Option<Diagnostic> {
-    (!reading.on_error.retry_topics.is_empty()).then(|| {
-        RETRY_TOPICS
+fn stateful_retry_topics(service: &Service, processor: &Processor) -> Option<Diagnostic> {
+    (!processor.reading.on_error.retry_topics.is_empty()).then(|| {
+        let finding = RETRY_TOPICS
             .finding(format!("processor `{}` is stateful and cannot use retry topics", service.name))
             .label(service.declared, "this processor has `retry_topics`")
             .note("A retry topic delivers a record after later records, so state would be updated out of order.")
-            .help("remove `retry_topics`; `retries` retries a record in place and preserves the order")
+            .help("remove `retry_topics`; `retries` retries a record in place and preserves the order");
+        let enrichers = processor.enrichers().map(|(id, _)| processor.stage(id));
+        enrichers.filter(|stage| stage.operation.has_state()).fold(finding, |finding, stage| {
+            finding.label(stage.declared, "this `enrich` is stateful, because it does not read a `source`")
+        })
     })
 }
 

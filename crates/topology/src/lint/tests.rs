@@ -3,6 +3,7 @@
 
 mod boundaries;
 mod connectors;
+mod derived;
 mod source_model;
 mod environments;
 mod expressions;

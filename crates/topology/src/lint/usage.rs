@@ -123,7 +123,7 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
             vec![into.value]
         }
         Operation::Aggregate(aggregate) => vec![aggregate.into.value],
-        Operation::Enrich(enrich) => vec![enrich.into.value],
+        Operation::Enrich(enrich, _) => vec![enrich.into.value],
         Operation::Join(join) => vec![join.into.value],
         Operation::Process { keeps, into, .. } => vec![keeps.value, into.value],
         Operation::Decide { state, .. } => vec![state.value],

@@ -11,11 +11,12 @@
 //! * [`sink`]: output topics and partitions.
 //! * [`functions`]: the `functions` file.
 //! * [`event_sourced`]: event-sourced aggregates, which have a fixed flow.
-//! * [`order`]: the topological order.
+//! * [`order`]: the topological order; [`derived`]: the stages that other stages need.
 //! * [`mod@test`]: manifest tests.
 
 mod aggregate;
 mod arguments;
+mod derived;
 mod event_sourced;
 mod enrich;
 mod functions;
@@ -92,6 +93,7 @@ pub(super) fn processor<'t>(
             test::Subject { processor: fields.subject.name.unwrap_or_default(), flow: &flow, reading: &reading, scope };
         test::tests(&field, &subject, findings)
     });
+    let (tests, stubs) = tests.unwrap_or_default();
     Some(ServiceKind::Processor(Processor {
         reading,
         flow,
@@ -103,7 +105,8 @@ pub(super) fn processor<'t>(
         max_producer_delay,
         max_clock_skew,
         unknown_fields,
-        tests: tests.unwrap_or_default(),
+        tests,
+        stubs,
     }))
 }
 
@@ -145,6 +148,7 @@ fn flow_of<'t>(
     }
     let stages = Order::new(&drafts, scope, findings).run();
     let is_whole = stages.iter().filter(|stage| drafts.contains_key(stage.name.as_str())).count() == drafts.len();
+    let stages = derived::insert(stages, &drafts, findings);
     (!stages.is_empty()).then_some((stages, is_whole))
 }
 

@@ -132,7 +132,7 @@ impl Flow<'_> {
                     return Ok((value, planned));
                 }
                 // The code of these stages names their type.
-                let has_own_code = matches!(stage.operation, Operation::Process { .. } | Operation::Enrich(_));
+                let has_own_code = matches!(stage.operation, Operation::Process { .. } | Operation::Enrich(..));
                 let Some(text) = writer.avro(&value).filter(|_| !has_own_code && !value.is_nullable()) else {
                     return Err(Box::new(no_schema(stage, &types.describe(&value), shape.location)));
                 };

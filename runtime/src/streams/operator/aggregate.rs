@@ -5,7 +5,7 @@
 //! * `sum`: the accumulator of sums, and its encoding.
 //! * `exact`: sums of floating-point numbers that can be retracted.
 //! * `number`: the numeric types of results.
-//! * `collect`, `distinct`: lists, and distinct counts.
+//! * `collect`, `set`, `distinct`: lists, sets, and distinct counts.
 //! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
 //! * `row_count`: the number of rows of a group whose functions do not count them.
 //! * `upgraded`: lets the accumulators in `rows` read the state of a release in which they could not retract.
@@ -23,6 +23,7 @@ mod partial;
 mod rank;
 mod row_count;
 mod rows;
+mod set;
 mod sum;
 mod top;
 mod upgraded;
@@ -42,6 +43,7 @@ pub use partial::{PartialAverage, PartialDistinct};
 pub use rank::Rank;
 pub use row_count::RowCount;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};
+pub use set::CollectSet;
 pub use sum::Sum;
 pub use top::Top;
 pub use upgraded::{Upgrade, Upgraded};

@@ -45,12 +45,20 @@ pub struct ProcessContext<T> {
     pub(super) timers: KeyTimers,
     pub(super) fired: Option<String>,
     pub(super) sent: Vec<T>,
+    /// For each tombstone, the number of values that were emitted before it.
+    pub(super) tombstones: Vec<usize>,
 }
 
 impl<T> ProcessContext<T> {
     /// Creates a context at this time, without a timer. For tests that call the function directly.
     pub fn new(time: impl Into<TimestampMillis>) -> Self {
-        Self { time: time.into().0, timers: KeyTimers::default(), fired: None, sent: Vec::new() }
+        Self {
+            time: time.into().0,
+            timers: KeyTimers::default(),
+            fired: None,
+            sent: Vec::new(),
+            tombstones: Vec::new(),
+        }
     }
 
     /// Creates the context of a call for a named timer. For tests that call the function directly.
@@ -61,6 +69,11 @@ impl<T> ProcessContext<T> {
     /// Emits a value downstream, with the key and time of this call. Nothing is emitted if the record fails.
     pub fn send(&mut self, value: impl Into<T>) {
         self.sent.push(value.into());
+    }
+
+    /// Emits a tombstone, which deletes this key in a downstream table or compacted topic. The state is unchanged.
+    pub fn send_tombstone(&mut self) {
+        self.tombstones.push(self.sent.len());
     }
 
     /// The event time of the record, or the time of the timer that fired.
@@ -111,6 +124,26 @@ impl<T> ProcessContext<T> {
     pub fn sent(&self) -> &[T] {
         &self.sent
     }
+
+    /// The values and tombstones emitted in this call, in order. A tombstone is `None`.
+    pub fn sent_records(&self) -> impl Iterator<Item = Option<&T>> {
+        records(self.sent.iter(), self.tombstones.clone())
+    }
+}
+
+/// Inserts the tombstones of a call between its values.
+pub(super) fn records<T>(
+    mut values: impl Iterator<Item = T>,
+    tombstones: Vec<usize>,
+) -> impl Iterator<Item = Option<T>> {
+    let (mut tombstones, mut position) = (tombstones.into_iter().peekable(), 0);
+    std::iter::from_fn(move || {
+        if tombstones.next_if_eq(&position).is_some() {
+            return Some(None);
+        }
+        position += 1;
+        values.next().map(Some)
+    })
 }
 
 /// The return type of a `process` function: `()`, or a [`Result`] whose error fails the record.

@@ -55,7 +55,7 @@ use std::vec::IntoIter;
 use hashbrown::HashMap;
 use topology_codec::{Decode, Encode, TimestampMillis};
 
-use super::process::ProcessContext;
+use super::process::{ProcessContext, records};
 use super::table::written;
 use crate::record::error::HandlerError;
 use crate::streams::state::clock::Clock;
@@ -198,7 +198,17 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         Turn { value, stage: ProcessContext { timers: timers.clone(), fired, ..ProcessContext::new(time) }, timers }
     }
 
-    /// Stores the state and the timers after a call. Returns the values that it emitted.
+    /// Stores the state and the timers after a call. Returns the records that it emitted; a tombstone is `None`.
+    pub fn finish<T>(
+        &mut self,
+        key: &K::Borrowed,
+        mut turn: Turn<V, T>,
+    ) -> impl Iterator<Item = Option<T>> + use<K, V, T> {
+        let tombstones = std::mem::take(&mut turn.stage.tombstones);
+        records(self.put(key, turn), tombstones)
+    }
+
+    /// As [`finish`](Self::finish), for a function that sends no tombstones.
     pub fn put<T>(&mut self, key: &K::Borrowed, turn: Turn<V, T>) -> IntoIter<T> {
         let Turn { value, stage: ProcessContext { time, timers, sent, .. }, timers: before } = turn;
         let key = written::<K>(&mut self.key, key);

@@ -67,8 +67,7 @@ impl Topology {
         let root = self.avro_row(into)?;
         let Some(field) = field else { return Some(root) };
         let result = not_null(self.field_types(&root).find(|(name, _)| *name == field)?.1);
-        let is_list =
-            outcome.limit().is_some() || matches!(outcome, Outcome::Function { function: Function::Collect, .. });
+        let is_list = outcome.typed_as() == Some(Function::Collect);
         Some(match result {
             Type::Array(item) if is_list => (**item).clone(),
             _ => result.clone(),

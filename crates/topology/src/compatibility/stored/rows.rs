@@ -21,7 +21,8 @@ impl Topology {
             Operation::Suppress { .. } if processor.windows_before(stage).is_some() => {
                 (Layout::WindowedSuppress, vec![stage.value])
             }
-            Operation::Suppress { .. } => (Layout::Suppress, vec![stage.value]),
+            // Both store two numbers and a value that may be null.
+            Operation::Suppress { .. } | Operation::Reorder { .. } => (Layout::Suppress, vec![stage.value]),
             Operation::Process { keeps, .. } => (Layout::Process, vec![keeps.value]),
             Operation::Decide { state, .. } => (Layout::Aggregate, vec![state.value]),
             Operation::Join(Join { within: Some(_), .. }) => {

@@ -183,7 +183,7 @@ fn wrong_result(call: &Call<'_>, expected: &Type, types: &Types<'_>, place: Loca
     let (fits, makes) = match call.typed_as {
         Function::Count | Function::CountDistinct | Function::Sum => (is_number(expected), "a number"),
         Function::Average => (*expected == Type::F64, "a `double`"),
-        Function::Collect => (matches!(expected, Type::Vec(_)), "a list"),
+        Function::Collect | Function::CollectSet => (matches!(expected, Type::Vec(_)), "a list"),
         Function::Min | Function::Max => (has_order(expected, types), "an ordered type"),
         Function::First | Function::Last | Function::Fold | Function::MinBy | Function::MaxBy => (true, ""),
     };

@@ -32,7 +32,7 @@ pub(in crate::resolve) fn aggregate<'t>(
             test::Subject { processor: fields.subject.name.unwrap_or_default(), flow: &flow, reading: &reading, scope };
         test::tests(&field, &subject, findings)
     });
-    let tests = tests.unwrap_or_default();
+    let (tests, stubs) = tests.unwrap_or_default();
     Some(ServiceKind::Processor(Processor {
         reading,
         flow,
@@ -45,6 +45,7 @@ pub(in crate::resolve) fn aggregate<'t>(
         max_producer_delay: None,
         max_clock_skew: None,
         tests,
+        stubs,
     }))
 }
 

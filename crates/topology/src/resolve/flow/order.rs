@@ -151,7 +151,7 @@ impl<'s, 't> Order<'s, 't> {
                 Some((key, _)),
             ) => (key, into.value),
             (Operation::Aggregate(aggregate), Some((key, _))) => (key, aggregate.into.value),
-            (Operation::Enrich(enrich), Some((key, _))) => (key, enrich.into.value),
+            (Operation::Enrich(enrich, _), Some((key, _))) => (key, enrich.into.value),
             (Operation::Join(join), Some((key, _))) => (key, join.into.value),
             // Late records have the types of the aggregate's input.
             (Operation::Late, Some(passed)) => {
@@ -168,6 +168,8 @@ impl<'s, 't> Order<'s, 't> {
                 | Operation::Merge
                 | Operation::Dedupe { .. }
                 | Operation::Suppress { .. }
+                | Operation::Repartition
+                | Operation::Reorder { .. }
                 | Operation::Decide { .. }
                 | Operation::Sink(_),
                 Some(passed),

@@ -12,7 +12,7 @@ use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
 use crate::grammar::stage::STAGE;
-use crate::internal::ir::{FieldMapping, Operation};
+use crate::internal::ir::{EnrichInput, FieldMapping, Operation};
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
@@ -55,7 +55,7 @@ const COMPANIONS: &[(&str, &[&str])] = &[
     ("kind", &["join"]),
     ("on", &["join"]),
     ("within", &["join"]),
-    ("grace", &["join"]),
+    ("grace", &["join", "process"]),
 ];
 /// Operations that read a topic.
 const SOURCES: [&str; 3] = ["source", "table", "global"];
@@ -73,6 +73,8 @@ pub(super) struct Draft<'t> {
     pub(super) time: Option<Expression>,
     pub(super) ttl: Option<Spanned<Duration>>,
     pub(super) headers: Vec<FieldMapping>,
+    /// The `grace` of a `process`.
+    pub(super) grace: Option<Duration>,
     /// The `map` that computes with the results of an aggregation.
     pub(super) result: Option<Operation>,
     /// Whether its output type could not be inferred, so that no stage can read it.
@@ -109,11 +111,13 @@ pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &m
     let ttl = ttl.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
     let headers = fields.get("headers").filter(|_| word == "sink");
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
+    let grace = fields.get("grace").filter(|_| word == "process").and_then(|field| time::duration(&field, findings));
     // The aggregate functions of a cogroup refer to its input stages by name, so pass those stages along.
     let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
     let operation = self::operation(&fields, (&operation, members), output, findings)?;
     let (result, is_untyped) = (output.result.take(), output.is_untyped(declared));
-    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, ttl, headers, result, is_untyped })
+    let (name, inputs) = (name?, inputs?);
+    Some(Draft { name, declared, was, inputs, operation, time, ttl, headers, grace, result, is_untyped })
 }
 
 /// The fields that name the input stages. `reader` is the stage's `cogroup` field if it has one, and otherwise its
@@ -162,7 +166,7 @@ fn operation<'t>(
             let into = output.payload(fields, findings);
             Operation::FlatMap { values: mapping::expression(operation, findings)?, into: into? }
         }
-        "enrich" => Operation::Enrich(enrich::resolve(fields, operation, output, findings)?),
+        "enrich" => Operation::Enrich(enrich::resolve(fields, operation, output, findings)?, EnrichInput::Source),
         "process" => {
             let keeps = mapping::state(fields, scope.contracts, findings);
             let into = match fields.get("into").filter(|field| matches!(field.value.kind(), Kind::Sequence(_))) {
@@ -258,7 +262,7 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
             .help(format!("remove `{key}`, and write `store: {}` on the processor", field.value.text())),
         "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
         "grace" => finding
-            .note("On a stage, `grace` configures a stream-table join.")
+            .note("On a stage, `grace` configures a stream-table join or a `process`.")
             .help("remove `grace`, or move it into the `window` of an aggregate"),
         "kind" | "on" | "within" => finding.note("This key configures a `join`.").help(format!("remove `{key}`")),
         _ => finding

@@ -3,6 +3,9 @@
 //! Times are converted to timestamps here. Values stay as written, and are validated against their schemas when they
 //! are serialized.
 
+mod stubs;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::super::fields::{Field, Fields, list};
@@ -14,7 +17,7 @@ use crate::grammar::test::{DEAD_LETTER, EXPECTED, GIVEN, REJECTED, TEST, WAIT};
 use crate::grammar::word::Word;
 use crate::internal::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
-    Test, TestPartitions, Then, TopicId,
+    Stub, Test, TestPartitions, Then, TopicId,
 };
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
@@ -46,14 +49,25 @@ pub(super) struct Subject<'s, 't> {
     pub(super) scope: &'s Scope<'s, 't>,
 }
 
-pub(super) fn tests<'t>(field: &Field<'t>, subject: &Subject<'_, 't>, findings: &mut Findings) -> Vec<Test> {
-    let entries = field.named_entries(findings).unwrap_or_default();
-    entries.iter().filter_map(|entry| subject.test(entry, findings)).collect()
+/// Returns the tests, and the stubs of each by its name.
+pub(super) fn tests<'t>(
+    field: &Field<'t>,
+    subject: &Subject<'_, 't>,
+    findings: &mut Findings,
+) -> (Vec<Test>, BTreeMap<String, Vec<Stub>>) {
+    let (mut tests, mut stubs) = (Vec::new(), BTreeMap::new());
+    for entry in field.named_entries(findings).unwrap_or_default() {
+        let Some(fields) = Fields::of_named(&TEST, entry.key, entry.value, findings) else { continue };
+        if let Some(field) = fields.get("stubs") {
+            stubs.insert(entry.key.text().to_owned(), stubs::resolve(&field, subject.flow, findings));
+        }
+        tests.extend(subject.test(&entry, &fields, findings));
+    }
+    (tests, stubs)
 }
 
 impl<'t> Subject<'_, 't> {
-    fn test(&self, entry: &Field<'t>, findings: &mut Findings) -> Option<Test> {
-        let fields = Fields::of_named(&TEST, entry.key, entry.value, findings)?;
+    fn test(&self, entry: &Field<'t>, fields: &Fields<'t>, findings: &mut Findings) -> Option<Test> {
         let given = fields.require("given", "[{ in: TOPIC, key: KEY, value: VALUE }]", findings);
         let partitions = fields.get("partitions").and_then(|field| field.word(findings)).map(|word| word.value);
         let is_backlog = fields.get("backlog").and_then(|field| field.flag(findings)).unwrap_or_default();

@@ -23,7 +23,7 @@ pub(super) fn computed_side(stage: &Stage) -> Option<Side> {
         Operation::KeyBy { .. } => Some(Side::Key),
         Operation::Map { .. }
         | Operation::FlatMap { .. }
-        | Operation::Enrich(_)
+        | Operation::Enrich(..)
         | Operation::Aggregate(_)
         | Operation::Join(_)
         | Operation::Process { .. }

@@ -208,3 +208,19 @@ fn a_key_without_named_timers_is_stored_in_format_1() {
     assert_eq!(values[0], b"\0\0\0\x01\x02\x14\x02\x06");
     assert_eq!(fire(&mut timers, 10, |_| {}), firings(&[("", 10)]));
 }
+
+#[test]
+fn tombstones_keep_their_place_among_the_values() {
+    let mut store = Timers::<Utf8, i64>::new(1);
+    let mut turn = store.turn::<i64>("a", 0);
+    let expected = [None, Some(1), None, None, Some(2), Some(3), None];
+    for record in expected {
+        match record {
+            Some(value) => turn.stage.send(value),
+            None => turn.stage.send_tombstone(),
+        }
+    }
+    assert_eq!(turn.stage.sent(), [1, 2, 3]);
+    assert_eq!(turn.stage.sent_records().map(Option::<&i64>::copied).collect::<Vec<_>>(), expected);
+    assert_eq!(store.finish("a", turn).collect::<Vec<_>>(), expected);
+}

@@ -36,6 +36,7 @@ impl Shape {
             "min" | "max" | "fold" => value()?.optional(),
             "first" | "last" => value()?.after(measure::<i64>).optional(),
             "collect" => value()?.array().after(spilled_list_length),
+            "collect_set" => value()?.after(measure::<i64>).array(),
             "min_by" | "max_by" => value()?.after(measure::<Vec<u8>>).array(),
             _ => return None,
         })
@@ -95,7 +96,7 @@ impl Shape {
     fn of_field(function: &Function) -> Option<Self> {
         let mut names = function.fixed_type.as_deref()?.split(['(', ',', ')']).peekable();
         names.next_if_eq(&"Option");
-        if matches!(function.name.as_str(), "collect" | "min_by" | "max_by") {
+        if matches!(function.name.as_str(), "collect" | "collect_set" | "min_by" | "max_by") {
             names.next_if_eq(&"Vec");
         }
         Self::of_rust(&mut names)
