@@ -89,15 +89,16 @@ fn alternatives(expression: &mut Expr) -> Vec<&mut Expr> {
             tail(&mut branch.then_branch).into_iter().chain(others).collect()
         }
         Expr::Match(choice) => choice.arms.iter_mut().map(|arm| &mut *arm.body).collect(),
-        Expr::MethodCall(call) if ["unwrap_or", "min", "max", "clamp"].iter().any(|name| call.method == name) => {
-            [&mut *call.receiver].into_iter().chain(&mut call.args).collect()
-        }
-        Expr::MethodCall(call) if call.method == "map_or" => {
-            let parts = call.args.iter_mut().map(|part| match part {
+        Expr::MethodCall(call) => {
+            let arguments = call.args.iter_mut().map(|part| match part {
                 Expr::Closure(closure) => &mut *closure.body,
-                default => default,
+                value => value,
             });
-            parts.collect()
+            match call.method.to_string().as_str() {
+                "unwrap_or" | "min" | "max" | "clamp" => [&mut *call.receiver].into_iter().chain(arguments).collect(),
+                "map_or" => arguments.collect(),
+                _ => Vec::new(),
+            }
         }
         _ => Vec::new(),
     }

@@ -35,8 +35,8 @@ use super::derivable::{self, derivable_branches};
 use super::store_change::StoreChange;
 use crate::case::snake_case;
 use crate::internal::ir::{
-    Aggregate, Environment, FlowRole, Input, Operation, Outcome, Processor, Results, Retractions, Service, ServiceKind,
-    Setting, SettingKind, Stage, StageId, Topic, Topology,
+    Aggregate, Environment, FlowRole, Input, Operation, Outcome, Payload, Processor, Results, Retractions, Service,
+    ServiceKind, Setting, SettingKind, Stage, StageId, Topic, Topology,
 };
 use crate::name::TopicName;
 use crate::source::Spanned;
@@ -273,6 +273,8 @@ impl<'t> Analysis<'t> {
         let (topology, stage, into) = (self.topology, self.processor.stage(id), aggregate.into.value);
         let stored = topology.stored_rows(self.processor, id).and_then(|stored| stored.accumulator);
         let functions = aggregate.results.iter().filter(|(_, outcome)| outcome.input().is_some());
+        let is_inferred = matches!(into, Payload::Schema(schema) if topology[schema].is_built_in());
+        let is_short_digest = |text: &str| text.len() == 6 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
         let field = |(position, (field, outcome)): (usize, (Option<&Spanned<String>>, &Outcome))| {
             let name = field.map(|field| field.value.clone()).unwrap_or_default();
             let value_type = match &stored {
@@ -284,7 +286,12 @@ impl<'t> Analysis<'t> {
                 self.processor.stores_all(id, outcome, &self.retractions.modes),
                 aggregate.nullable_fields.contains(&name)
             );
-            let format = digest([function_name(outcome), &outcome.selection(), &kind, value_type.unwrap_or_default()]);
+            // A function inside an expression must not take over the state of another field: see `resolve::flow::results`.
+            let siblings =
+                name.rsplit_once('_').map(|(_, hash)| hash).filter(|hash| is_inferred && is_short_digest(hash));
+            let selection = outcome.selection();
+            let format = [function_name(outcome), &selection, &kind, value_type.unwrap_or_default()];
+            let format = digest(format.into_iter().chain(siblings));
             let parts =
                 lineage::parts(outcome).map(|part| part.map_or_else(String::new, |part| digest(tokens(&part.text))));
             let input = outcome.input().filter(|_| stage.is_cogroup()).map(|input| stage.inputs[input].value);

@@ -108,7 +108,7 @@ impl Type {
     }
 
     /// The type without its `Option`, if it has one.
-    pub(crate) fn not_null(&self) -> &Self {
+    pub fn not_null(&self) -> &Self {
         if let Self::Option(inner) = self { inner } else { self }
     }
 

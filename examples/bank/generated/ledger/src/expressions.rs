@@ -21,7 +21,7 @@ pub(crate) fn stage_balances(
     event: &AccountEvents,
 ) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
     use ::topology_runtime::nullable::NotNull as _;
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the aggregate of stage `balances`",
     );
     ::topology_runtime::nullable::Evaluated(change(event)).nullable()

@@ -20,7 +20,7 @@ pub(crate) fn stage_sent<'record>(
     key: &'record str,
     event: &'record AccountEvents,
 ) -> impl IntoIterator<Item = Credit> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the flat map of stage `sent`",
     );
     sent(key, event)
@@ -38,7 +38,7 @@ pub(crate) fn stage_by_to(
 
 /// The filter of stage `refused`.
 pub(crate) fn stage_refused(key: &str, event: &AccountEvents) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `refused`",
     );
     payer(event).is_some()
@@ -50,7 +50,7 @@ pub(crate) fn stage_by_from(
     event: &AccountEvents,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the key of stage `by-from`",
     );
     ::topology_runtime::nullable::Evaluated(payer(event).unwrap_or_default()).nullable()
@@ -61,7 +61,7 @@ pub(crate) fn stage_refunds(
     key: &str,
     event: &AccountEvents,
 ) -> impl IntoIterator<Item = Deposit> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the flat map of stage `refunds`",
     );
     refund(event)

@@ -17,7 +17,7 @@ use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The filter of stage `addressed`.
 pub(crate) fn stage_addressed(key: &Parcel, event: &Dispatch) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `addressed`",
     );
     let customer = event.customer.as_str();
@@ -27,7 +27,7 @@ pub(crate) fn stage_addressed(key: &Parcel, event: &Dispatch) -> bool {
 
 /// The field `parcel` of stage `sent`.
 pub(crate) fn stage_sent_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `parcel` of stage `sent`",
     );
     key.number.as_str()
@@ -35,7 +35,7 @@ pub(crate) fn stage_sent_parcel(key: &Parcel, event: &Dispatch) -> impl Into<Str
 
 /// The field `city` of stage `sent`.
 pub(crate) fn stage_sent_city(key: &Parcel, event: &Dispatch) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `city` of stage `sent`",
     );
     let to = &event.to;
@@ -44,7 +44,7 @@ pub(crate) fn stage_sent_city(key: &Parcel, event: &Dispatch) -> impl Into<Strin
 
 /// The field `express` of stage `sent`.
 pub(crate) fn stage_sent_express(key: &Parcel, event: &Dispatch) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `express` of stage `sent`",
     );
     event.speed() == protobuf::parcels::v1::Speed::Express
@@ -52,7 +52,7 @@ pub(crate) fn stage_sent_express(key: &Parcel, event: &Dispatch) -> bool {
 
 /// The field `at` of stage `sent`.
 pub(crate) fn stage_sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `at` of stage `sent`",
     );
     let at = &event.at;
@@ -65,7 +65,7 @@ pub(crate) fn stage_sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
 
 /// The field `parcel` of stage `told`.
 pub(crate) fn stage_told_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `parcel` of stage `told`",
     );
     key.number.as_str()
@@ -82,7 +82,7 @@ pub(crate) fn stage_told_channel(
     key: &Parcel,
     event: &Dispatch,
 ) -> crate::events::json::notification::NotificationChannel {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `channel` of stage `told`",
     );
     let contact = &event.contact;
@@ -102,7 +102,7 @@ pub(crate) fn stage_told_channel(
 
 /// The field `text` of stage `told`.
 pub(crate) fn stage_told_text(key: &Parcel, event: &Dispatch) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `text` of stage `told`",
     );
     format!("your parcel {} is on its way", key.number)
@@ -110,7 +110,7 @@ pub(crate) fn stage_told_text(key: &Parcel, event: &Dispatch) -> impl Into<Strin
 
 /// The filter of stage `gone`.
 pub(crate) fn stage_gone(key: &Parcel, event: &Complaint) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `gone`",
     );
     let kind = event.kind;
@@ -119,7 +119,7 @@ pub(crate) fn stage_gone(key: &Parcel, event: &Complaint) -> bool {
 
 /// The field `parcel` of stage `lost`.
 pub(crate) fn stage_lost_parcel(key: &Parcel, event: &Complaint) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `parcel` of stage `lost`",
     );
     key.number.as_str()
@@ -151,7 +151,7 @@ pub(crate) fn stage_claim_amount(
     key: &Parcel,
     event: &Complaint,
 ) -> ::core::option::Option<crate::events::protobuf::parcels::v1::Money> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `amount` of stage `claim`",
     );
     let value = event.value;
@@ -169,7 +169,7 @@ pub(crate) fn stage_claim_amount(
 
 /// The field `state` of stage `claim`.
 pub(crate) fn stage_claim_state(key: &Parcel, event: &Complaint) -> impl Into<i32> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `state` of stage `claim`",
     );
     protobuf::parcels::v1::claim::State::Open
@@ -177,7 +177,7 @@ pub(crate) fn stage_claim_state(key: &Parcel, event: &Complaint) -> impl Into<i3
 
 /// The field `voucher` of stage `claim`.
 pub(crate) fn stage_claim_voucher(key: &Parcel, event: &Complaint) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `voucher` of stage `claim`",
     );
     let value = event.value;

@@ -60,7 +60,7 @@ pub(crate) fn stage_words(
     key: &(),
     event: &Order,
 ) -> impl IntoIterator<Item = impl AsRef<str>> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the flat map of stage `words`",
     );
     let note = &event.note;
@@ -73,7 +73,7 @@ pub(crate) fn stage_by_word(
     event: &str,
 ) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
     use ::topology_runtime::nullable::NotNull as _;
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the key of stage `by-word`",
     );
     ::topology_runtime::nullable::Evaluated(event.to_lowercase()).nullable()

@@ -16,7 +16,7 @@ use crate::events::*;
 
 /// The filter of stage `paid`.
 pub(crate) fn stage_paid(key: &(), event: &Order) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `paid`",
     );
     let status = event.status;

@@ -36,7 +36,7 @@ pub(crate) fn stage_offers_title(
     event: &Article,
     other: &Supplier,
 ) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `title` of stage `offers`",
     );
     event.title.as_str()
@@ -48,7 +48,7 @@ pub(crate) fn stage_offers_supplier(
     event: &Article,
     other: &Supplier,
 ) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the field `supplier` of stage `offers`",
     );
     other.name.as_str()

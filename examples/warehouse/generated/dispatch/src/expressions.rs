@@ -45,7 +45,7 @@ pub(crate) fn stage_moves_town(
 
 /// The map of stage `owed`.
 pub(crate) fn stage_owed(key: &str, event: &Moves, other: i64) -> i64 {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the map of stage `owed`",
     );
     let sold = event.sold;
@@ -55,7 +55,7 @@ pub(crate) fn stage_owed(key: &str, event: &Moves, other: i64) -> i64 {
 
 /// The topic of stage `ramps`.
 pub(crate) fn stage_ramps(key: &str, event: &Delivery) -> impl AsRef<str> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the topic of stage `ramps`",
     );
     let pieces = event.pieces;
@@ -67,7 +67,7 @@ pub(crate) fn stage_ramps_partition(
     key: &str,
     event: &Delivery,
 ) -> impl ::core::convert::TryInto<i128> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the partition of stage `ramps`",
     );
     let town = event.town.as_str();

@@ -38,7 +38,7 @@ pub(crate) fn stage_stock_pieces(
 
 /// The map of stage `missing`.
 pub(crate) fn stage_missing(key: &str, event: &Stock) -> i64 {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the map of stage `missing`",
     );
     let pieces = event.pieces;
@@ -53,7 +53,7 @@ pub(crate) fn stage_overdue(
     state: &mut Option<i64>,
     stage: &mut ::topology_runtime::stream::ProcessContext<i64>,
 ) -> impl ::topology_runtime::stream::Ending {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the process of stage `overdue`",
     );
     overdue(event, state, stage)

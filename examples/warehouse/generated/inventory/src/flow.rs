@@ -280,19 +280,25 @@ fn stage_overdue_call(
     )?;
     state
         .stage_overdue
-        .put(key, kept)
-        .try_for_each(|event| { stage_reminders(key, &event, state, output) })
+        .finish(key, kept)
+        .try_for_each(|event| { stage_reminders(key, event.as_ref(), state, output) })
 }
 
 /// Stage `reminders`: writes to the topic `reminders`.
 fn stage_reminders(
     key: &str,
-    event: &i64,
+    event: Option<&i64>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(9);
-    output.send(&topics::REMINDERS, key, event)
+    match event {
+        Some(event) => output.send(&topics::REMINDERS, key, event),
+        None => {
+            output.dropped("reminders", topology_runtime::DropReason::Tombstone);
+            Ok(())
+        }
+    }
 }
 
 /// Receives the records of stage `by-article` after repartitioning by key.

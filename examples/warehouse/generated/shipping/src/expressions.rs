@@ -26,7 +26,7 @@ pub(crate) fn stage_deliveries(
 /// The filter of stage `sent`.
 pub(crate) fn stage_sent(key: &str, event: &Delivery) -> bool {
     use ::topology_runtime::header;
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `sent`",
     );
     header("carrier").is_some()

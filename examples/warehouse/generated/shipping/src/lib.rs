@@ -187,6 +187,7 @@ pub fn processor(handler: impl Shipping) -> Processor {
                 }
             },
         )
+        .enrich_stage::<topology_runtime::format::Long>("postage")
         .with_headers()
         .replay_scope(&[], &[])
         .holds_back(

@@ -18,7 +18,7 @@ use ::topology_runtime::expression::{Convert as _, IntoSome as _};
 
 /// The map of stage `paid`.
 pub(crate) fn stage_paid(key: &str, event: i64, other: i64) -> i64 {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the map of stage `paid`",
     );
     ::topology_runtime::expression::Computed::<_, i64>::new(total(event, other))
@@ -27,7 +27,7 @@ pub(crate) fn stage_paid(key: &str, event: i64, other: i64) -> i64 {
 
 /// The map of stage `named`.
 pub(crate) fn stage_named(key: &str, event: i64, other: &Article) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the map of stage `named`",
     );
     format!("{event} x {}", other.title)
@@ -35,7 +35,7 @@ pub(crate) fn stage_named(key: &str, event: i64, other: &Article) -> impl Into<S
 
 /// The filter of stage `bulk`.
 pub(crate) fn stage_bulk(key: &str, event: i64) -> bool {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the filter of stage `bulk`",
     );
     event >= 100
@@ -43,7 +43,7 @@ pub(crate) fn stage_bulk(key: &str, event: i64) -> bool {
 
 /// The peek of stage `told`.
 pub(crate) fn stage_told(key: &str, event: i64) {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the peek of stage `told`",
     );
     let _ = tracing::info!(article = key, pieces = event, "sold in bulk");
@@ -51,7 +51,7 @@ pub(crate) fn stage_told(key: &str, event: i64) {
 
 /// The aggregate of stage `usual`.
 pub(crate) fn stage_usual(key: &str, event: i64, before: Option<i64>) -> impl Into<i64> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the aggregate of stage `usual`",
     );
     (3 * before.unwrap_or(event) + event) / 4
@@ -63,7 +63,7 @@ pub(crate) fn stage_rush(
     event: i64,
     before: Option<String>,
 ) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the aggregate of stage `rush`",
     );
     list(before, event)
@@ -75,7 +75,7 @@ pub(crate) fn stage_rush_merge(
     before: String,
     other: String,
 ) -> impl Into<String> {
-    let _evaluating = ::topology_runtime::expression::Evaluating(
+    let _evaluating = ::topology_runtime::expression::evaluating(
         "the `merge` of the aggregate of stage `rush`",
     );
     before + ", " + &other
