@@ -208,7 +208,11 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     );
     let narrower = Version::of("narrower", "[");
     project::edit(&narrower.0.join("tally.avsc"), "long", "int");
-    project::edit(&narrower.0.join("topology.yaml"), "one.total).sum::<i64>() + largest.total", "i64::from(one.total)).sum::<i64>()");
+    project::edit(
+        &narrower.0.join("topology.yaml"),
+        "one.total).sum::<i64>() + largest.total",
+        "i64::from(one.total)).sum::<i64>()",
+    );
     let plan = narrower.run(&["plan", "--bootstrap-servers", &kafka.servers()]).expect_code(1).stdout;
     assert!(plan.contains("cannot read the state of stage histories: `event.total` has another type"), "{plan}");
 

@@ -88,7 +88,7 @@ const CONNECTORS: &str = "connectors status; connectors schemas; connectors offs
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; package; cost; \
     graph --format html; export grafana monitoring; export dockerfile; explain cluster::written-password; manifest-schema; \
     schema diff order.avsc order.avsc; schema fmt order.avsc --check; schema canonical order.avsc; schema fingerprint order.avsc; \
-    schema pull; schema explain; registry user ada; completions bash; man; help plan; new other; lsp; destroy --yes; upgrade";
+    schema pull; schema draft; schema explain; registry user ada; completions bash; man; help plan; new other; lsp; destroy --yes; upgrade";
 const RUNNING: &str =
     "up --detach --wait; status; status --format json; plan; logs; stop log; start log; restart log; scale log=1; down";
 const FAULTS: &str = "move-leader sales 0; forget-coordinator group a; delay 1ms; fail NOT_CONTROLLER; disconnect; lose-answer; \

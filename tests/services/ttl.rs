@@ -1,6 +1,6 @@
 //! Runs the code generated from `tests/fixtures/ttl`: its manifest tests, edits of a time to live, and ever new keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -202,10 +202,14 @@ pub(crate) fn joins_of_a_backlog_see_rows_expire() {
     assert_eq!(found.sum::<i64>(), revenue);
 
     drop(services.map(Service::stop));
-    let written = || ["owed", "offers"].map(|topic| admin::committed_messages(&cluster, topic).len());
+    // Compaction may remove records in between.
+    let written = || {
+        let records = ["owed", "offers"].into_iter().flat_map(|topic| admin::committed_messages(&cluster, topic));
+        records.map(|it| (it.topic().to_owned(), it.partition(), it.offset())).collect::<BTreeSet<_>>()
+    };
     let before = written();
     administer("replay", &cluster);
-    assert_eq!(written(), before, "a replay finds no difference");
+    assert_eq!(&written() - &before, BTreeSet::new(), "a replay finds no difference");
 }
 
 /// Runs an admin command of [`JOINS`].

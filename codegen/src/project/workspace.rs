@@ -31,6 +31,11 @@ pub fn with_overflow_checks(cargo_toml: &str, topology: &Topology) -> String {
 fn checked(cargo_toml: &str, flows: &[String]) -> Option<String> {
     let mut document: DocumentMut = cargo_toml.parse().ok()?;
     document.get("workspace")?;
+    // An inline table cannot contain comments.
+    let path = ["profile", "release", "package"].into_iter();
+    let is_inline =
+        path.scan(document.as_item(), |item, key| item.get(key).inspect(|child| *item = child)).any(Item::is_value);
+    let mark = if is_inline { "" } else { MARK };
     let release = child(child(document.as_table_mut(), "profile")?, "release")?;
     let has_own_choice = release.contains_key(OVERFLOW_CHECKS);
     let packages = release.entry("package").or_insert_with(|| {
@@ -38,8 +43,6 @@ fn checked(cargo_toml: &str, flows: &[String]) -> Option<String> {
         table.decor_mut().set_prefix(OVERFLOW_COMMENT);
         table.into()
     });
-    // An inline table cannot contain comments.
-    let mark = if packages.is_table() { MARK } else { "" };
     let packages = packages.as_table_like_mut()?;
     let is_ours = |settings: &Item| settings.to_string().trim() == format!("{{ {OVERFLOW_CHECKS} = true }}{MARK}");
     let gone = packages.iter().filter(|(name, settings)| flows.iter().all(|flow| flow != name) && is_ours(settings));
