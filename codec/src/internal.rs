@@ -9,6 +9,7 @@ pub mod bytes_root;
 #[cfg(feature = "admin")]
 pub mod description;
 pub mod dropped;
+pub mod failure;
 pub mod savepoint;
 #[cfg(feature = "admin")]
 pub mod migration;

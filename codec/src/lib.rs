@@ -63,6 +63,9 @@ pub mod placement;
 #[cfg(feature = "dynamic")]
 #[doc(hidden)]
 pub mod internal;
+#[cfg(feature = "sql")]
+#[doc(hidden)]
+pub mod sql;
 
 #[cfg(feature = "serde")]
 #[doc(hidden)]

@@ -33,6 +33,7 @@
 //! * `tls` (off): TLS and SASL/SCRAM towards brokers, `https` towards the registry. Needs OpenSSL at build time.
 //! * `streams` (off): `stream`, for stateful processors and aggregates.
 //! * `protobuf` (off): JSON of the Protobuf messages in state stores and commands. Needs `prost-reflect`.
+//! * `sql` (off): the functions that the stages of a SQL query call. Needs `jiff` and `regex-lite`.
 //! * `opentelemetry` (off): spans for records, W3C trace context in headers, and OTLP export. Needs the OpenTelemetry SDK.
 //! * `zstd` (off): batches compressed with zstd.
 //! * `outbox-postgres`, `outbox-sqlite` (off): `producer::outbox` in a database of that kind. Needs `sqlx`.

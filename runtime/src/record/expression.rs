@@ -1,14 +1,13 @@
 //! What the generated functions of manifest expressions call: `?`, and the conversion of a result to its field.
 //!
-//! An expression returns a plain value, so it fails its record by unwinding, as a panic does. Only generated code uses
-//! this module.
+//! Only generated code uses this module.
 
 use std::borrow::Cow;
 use std::cell::Cell;
 use std::fmt::Display;
 use std::marker::PhantomData;
-use std::panic::resume_unwind;
 
+use topology_codec::internal::failure::fail;
 use topology_codec::{AnyDecimal, Decimal};
 
 thread_local! {
@@ -26,9 +25,6 @@ pub fn evaluating(expression: &'static str) -> Evaluating {
     Evaluating(expression)
 }
 
-/// The payload of the unwinding for an error that is no panic.
-pub(crate) struct ExpressionError(pub(crate) String);
-
 impl Drop for Evaluating {
     #[inline]
     fn drop(&mut self) {
@@ -41,11 +37,6 @@ impl Drop for Evaluating {
 /// The expression that caused the unwinding that this thread has just caught, if any.
 pub(crate) fn take_failed() -> Option<&'static str> {
     FAILED.take()
-}
-
-#[cold]
-fn fail(error: impl Display) -> ! {
-    resume_unwind(Box::new(ExpressionError(format!("{error:#}"))))
 }
 
 /// The operator `?` in an expression. An `Err` fails the record, and a `None` makes a nullable result null.

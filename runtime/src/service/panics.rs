@@ -6,7 +6,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::task::Poll;
 
-use crate::record::expression::{self, ExpressionError};
+use topology_codec::internal::failure::ExpressionError;
+
+use crate::record::expression;
 
 /// Runs `future`; a panic in it becomes the error.
 ///
