@@ -314,6 +314,8 @@ impl WarningArgs {
 pub(crate) enum Emit {
     /// Each effective value of the environment, and where it comes from.
     Resolved,
+    /// The stages that compute each SQL query.
+    Stages,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

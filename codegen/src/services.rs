@@ -135,6 +135,9 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::uses_protobuf(topology, processor)) {
         features.push("protobuf");
     }
+    if service.processor().is_some_and(expressions::uses_sql) {
+        features.push("sql");
+    }
     if topology.environments.iter().any(needs_tls) {
         features.push("tls");
     }

@@ -52,6 +52,7 @@ mod postgres;
 mod packs;
 mod process;
 mod purge;
+mod queries;
 mod queueing;
 mod record_sizes;
 mod recovery;
@@ -489,6 +490,10 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         an_embedded_service_joins_the_trace_of_its_application(&traces::Receiver::start()),
         a_failing_collector_never_blocks_records(&traces::Receiver::start()),
         spans_pass_through_jaeger,
+    }
+    queries as "queries::" {
+        results_equal_those_of_postgresql,
+        a_thousand_results_equal_those_of_postgresql,
     }
     ttl as "ttl::" {
         manifest_tests_see_rows_expire,

@@ -1,8 +1,11 @@
 //! `lint`: checks the manifest, its schemas and its tests; with `--against`, also compatibility with a git revision.
 
+use serde_json::{Map, Value, json};
 use topology::fix::Change;
 use topology::internal::compatibility::Promise;
+use topology::internal::ir::Topology;
 use topology::internal::with_levels;
+use topology::yaml::Document;
 
 use crate::args::{Emit, LintArgs, LintFormat};
 use crate::command::Scope;
@@ -38,8 +41,8 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         // environment may exist but have failed to load.
         scope.global.environment(topology)?;
     }
-    if args.emit == Some(Emit::Resolved) {
-        return emit_resolved(&mut project, args, scope);
+    if let Some(what) = args.emit {
+        return emit(what, &mut project, args, scope);
     }
     args.warnings.apply(&mut project.diagnostics);
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
@@ -83,15 +86,18 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the effective values to stdout, and the findings to stderr. The values are printed despite policy violations,
-/// because they help to explain those violations.
-fn emit_resolved(project: &mut Project, args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+/// Prints the effective values or the stages of queries to stdout, and the findings to stderr. The values are printed
+/// despite policy violations, because they help to explain those violations.
+fn emit(what: Emit, project: &mut Project, args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let effective = topology.resolved(scope.global.environment(topology)?, &project.sources);
-    let text = match args.format {
-        LintFormat::Human => effective.to_yaml(),
-        LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),
-        LintFormat::Sarif | LintFormat::Github => {
+    let environment = scope.global.environment(topology)?;
+    let effective = || topology.resolved(environment, &project.sources);
+    let text = match (args.format, what) {
+        (LintFormat::Human, Emit::Resolved) => effective().to_yaml(),
+        (LintFormat::Human, Emit::Stages) => Document::new(stages_of_queries(topology)).to_string(),
+        (LintFormat::Json, Emit::Resolved) => format!("{:#}\n", json!(effective())),
+        (LintFormat::Json, Emit::Stages) => format!("{:#}\n", stages_of_queries(topology)),
+        (LintFormat::Sarif | LintFormat::Github, _) => {
             return Err(
                 Failure::usage("`--emit` prints only YAML or JSON").help("use `--format json`, or omit `--format`")
             );
@@ -101,4 +107,17 @@ fn emit_resolved(project: &mut Project, args: &LintArgs, scope: &Scope) -> Resul
     scope.terminal.findings(&project.sources, &project.diagnostics);
     scope.terminal.result(&text);
     Ok(if project.has_errors() { ExitStatus::Findings } else { ExitStatus::Clean })
+}
+
+/// The stages of all queries, in the structure of a manifest.
+fn stages_of_queries(topology: &Topology) -> Value {
+    let with_queries = topology.processors().filter(|(_, processor)| !processor.queries.is_empty());
+    let processors = with_queries.map(|(service, processor)| {
+        let stages = processor.queries.iter().flat_map(|query| query.stages.clone());
+        (
+            service.name.to_string(),
+            json!({ "flow": stages.map(|(name, keys)| (name, keys.into())).collect::<Map<_, _>>() }),
+        )
+    });
+    json!({ "processors": processors.collect::<Map<_, _>>() })
 }

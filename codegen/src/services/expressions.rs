@@ -71,8 +71,25 @@ pub(crate) fn module(
             use ::topology_runtime::expression::{Convert as _, IntoSome as _};
         ));
     }
+    if uses_sql(processor) {
+        file.items.push(parse_quote!(
+            use ::topology_runtime::codec::sql;
+        ));
+    }
     file.items.extend(functions.into_iter().map(syn::Item::Fn));
     Some(file)
+}
+
+/// Whether expressions call the functions of SQL, as those of a query do, or stages that were copied from one.
+pub(super) fn uses_sql(processor: &Processor) -> bool {
+    let is_own = processor.functions.as_ref().is_some_and(|functions| functions.names.contains("sql"))
+        || processor.dependencies.crates().iter().any(|dependency| dependency.name == "sql");
+    let calls = |text: &str| {
+        text.match_indices("sql::")
+            .any(|(at, _)| !text[..at].ends_with(|it: char| it.is_alphanumeric() || "_:".contains(it)))
+    };
+    let mut expressions = processor.flow.iter().flat_map(|stage| stage.expressions());
+    (!is_own || !processor.queries.is_empty()) && expressions.any(|(expression, _)| calls(&expression.text))
 }
 
 /// The glob-imported user functions that a generated function of the same name shadows.

@@ -65,7 +65,8 @@ fn name_functions(topology: &Topology, sources: &Sources, findings: &mut [Diagno
         Operation::Aggregate(aggregate) => Some(aggregate.results.iter().filter_map(|(field, _)| field)),
         _ => None,
     });
-    for field in fields.flatten().filter(|field| !sources.slice(field.location).contains(&field.value)) {
+    let fields = fields.flatten().filter(|field| !topology.is_in_query(field.location));
+    for field in fields.filter(|field| !sources.slice(field.location).contains(&field.value)) {
         let (name, text) = (snake_case(&field.value), sources.slice(field.location));
         for finding in findings.iter_mut() {
             finding.fix.take_if(|fix| fix.replacement.contains(&name));

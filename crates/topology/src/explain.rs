@@ -18,6 +18,7 @@ mod retired;
 mod revisions;
 mod schema;
 mod service_tests;
+mod sql;
 mod topics;
 mod yaml;
 #[cfg(test)]
@@ -45,6 +46,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(connectors::RULES)
         .chain(revisions::RULES)
         .chain(flows::RULES)
+        .chain(sql::RULES)
         .chain(service_tests::RULES)
         .chain(schema::RULES)
         .chain(crate::internal::compatibility::BRANCH_RULES)

@@ -114,7 +114,7 @@ pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{
-    Enrich, EnrichInput, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within,
+    Enrich, EnrichInput, FieldMapping, Join, JoinKind, Mapping, Operation, Query, Sink, Stage, StageId, Upcast, Within,
 };
 pub(crate) use headers::HeaderValue;
 pub use headers::{ConstantHeader, TypeSource};

@@ -78,6 +78,7 @@ mod setting_kind;
 mod secret;
 pub mod expression;
 
+mod sql;
 pub mod grammar;
 mod resolve;
 

@@ -16,7 +16,8 @@
 //! * [`versioned_defaults`]: the defaults of generated services and of schemas.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates), [`connector`]: the sections.
-//! * [`outputs`]: the stages without `into`; [`inference`]: their types, for which the manifest is resolved twice.
+//! * [`outputs`]: the stages without `into`; [`inference`]: their types and the stages of queries, for which the manifest
+//!   is resolved again.
 //! * [`dependency`]: the crates that processors and packages depend on.
 //! * [`tables`]: the topics and schemas that the tables of a source imply.
 //! * [`implementation`]: services without a stub; [`overrides`]: values that differ by environment.
@@ -109,12 +110,12 @@ pub(crate) fn resolve(
 ) -> Option<Topology> {
     let (mut outputs, start) = (Outputs::default(), (project.sources.clone(), findings.clone()));
     let mut topology = resolve_with((tree, included), (&outputs, None), project, findings)?;
-    if outputs.has_placeholders() {
-        let plan = inference::plan(&topology, &outputs);
-        (*project.sources, *findings) = start;
-        plan.findings.iter().for_each(|finding| findings.push(finding.clone()));
-        let before_inference = (!plan.schemas.is_empty()).then(|| Arc::new(topology));
-        outputs = Outputs::planned(plan);
+    while outputs.has_placeholders() {
+        outputs = outputs.next(inference::plan(&topology, &outputs));
+        (*project.sources, *findings) = start.clone();
+        outputs.plan.iter().flat_map(|plan| &plan.findings).for_each(|finding| findings.push(finding.clone()));
+        let before_inference =
+            outputs.plan.as_ref().filter(|plan| !plan.schemas.is_empty()).map(|_| Arc::new(topology));
         topology =
             Topology { before_inference, ..resolve_with((tree, included), (&outputs, None), project, findings)? };
     }

@@ -6,11 +6,13 @@
 //! know the manifest's keys; see [`resolve`](crate::resolve).
 //!
 //! * [`build`]: builds the tree from the parser's events.
+//! * [`derived`]: builds a tree for the stages of a query.
 //! * [`errors`]: converts parser errors to findings.
 //! * [`look_alike`]: characters that only look like a space.
 //! * [`mod@unresolved`]: the tag for values that an import could not read.
 
 mod build;
+mod derived;
 pub(crate) mod look_alike;
 mod errors;
 mod unresolved;

@@ -26,4 +26,6 @@ pub use infer::{Typed, macro_arguments};
 pub(crate) use infer::{is_arithmetic, is_comparison, is_logical};
 pub use model::{Named, Record, Type};
 pub(crate) use schema_text::{SchemaText, Unrepresentable};
+pub(crate) use scope::record;
 pub use scope::{ProcessorScope, Scope};
+pub(crate) use written::Parameter;

@@ -20,7 +20,11 @@ const ANGLE_WEIGHT: usize = 8;
 impl Expression {
     /// Describes the limit that the expression exceeds, if any.
     pub(crate) fn excess(&self) -> Option<String> {
-        let text = &self.text;
+        Self::excess_of(&self.text)
+    }
+
+    /// As [`excess`](Self::excess), for a text that has no location yet.
+    pub(crate) fn excess_of(text: &str) -> Option<String> {
         if text.len() > MAX_BYTES {
             return Some(format!("{} bytes; the limit is {MAX_BYTES}", text.len()));
         }

@@ -40,7 +40,7 @@ view! {
         /// The stages; every stage comes after those that it reads.
         pub flow: Vec<Stage>,
     }
-    retained { dependencies, stubs, unknown_fields }
+    retained { dependencies, queries, stubs, unknown_fields }
 }
 
 view! {

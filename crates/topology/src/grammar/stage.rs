@@ -19,7 +19,11 @@ pub(crate) const STAGE: Shape = Shape {
         key("to_table", INPUT, "Converts a stream to a table."),
         key("to_stream", INPUT, "Converts the updates of a table to a stream."),
         key("history", Type::Duration, "Makes a table versioned: how long it retains old values."),
-        key("ttl", Type::Duration, "Deletes a row of a table or an `aggregate` this long after its last update."),
+        key(
+            "ttl",
+            Type::Duration,
+            "Deletes a row of a table, an `aggregate` or a query this long after its last update.",
+        ),
         key("time", Type::Expression, "The event time of a source's records. Default: the record timestamp."),
         key("from", INPUT, "The input stage."),
         key("filter", Type::Expression, "Passes the records for which the expression is true."),
@@ -47,8 +51,10 @@ pub(crate) const STAGE: Shape = Shape {
         key(
             "grace",
             Type::Duration,
-            "How long a `process`, or a join with a versioned table, waits for out-of-order records.",
+            "How long a `process`, a `dedupe`, a query, or a join with a versioned table waits for out-of-order records.",
         ),
+        key("sql", Type::Text, "A query over other stages, or the path of a `.sql` file."),
+        key("emit", word::<Emit>(), "When the windows of a query emit their results. Default: `eager`."),
         key("process", Type::Expression, "Custom logic with per-key state and timers."),
         key("state", PAYLOAD, "The state type of a `process`."),
         key(

@@ -199,6 +199,24 @@ pub struct FieldMapping {
     pub expression: Expression,
 }
 
+/// A stage that has `sql`, which the flow has as ordinary stages.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Query {
+    /// The name of the stage, which the last of its stages keeps.
+    pub stage: String,
+    /// The text of the query in the manifest, or the path of its file.
+    pub location: Location,
+    /// The names of its stages, each with the keys that a manifest would give it.
+    pub stages: Vec<(String, serde_json::Map<String, serde_json::Value>)>,
+}
+
+impl super::Topology {
+    /// Whether a location is in the text of a query, and so belongs to a stage that the manifest does not spell out.
+    pub fn is_in_query(&self, location: Location) -> bool {
+        self.processors().flat_map(|(_, processor)| &processor.queries).any(|query| query.location.contains(location))
+    }
+}
+
 /// A join of the stage's first input with its second input.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Join {

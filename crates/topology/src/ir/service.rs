@@ -132,6 +132,8 @@ pub struct Processor {
     pub reading: Reading,
     /// The stages; every stage comes after those that it reads.
     pub flow: Vec<Stage>,
+    /// The queries that some of those stages compute.
+    pub queries: Vec<super::Query>,
     /// A Rust file with functions that its expressions can call.
     pub functions: Option<Functions>,
     /// The crates that its expressions and functions can use.

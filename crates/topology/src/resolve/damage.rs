@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::include::Included;
+use crate::diagnostic::{Diagnostic, Label};
 use crate::findings::Findings;
 use crate::internal::ir::{Damage, Schema, Topology};
 use crate::source::{FileId, Location, Sources};
@@ -51,7 +52,7 @@ pub(super) fn assess<'t>(
         return Damage::default();
     }
     let (mut errors, mut unknown, mut meant) = (Starts::new(), Starts::new(), BTreeMap::new());
-    for (error, label) in findings.errors().filter_map(|error| Some((error, error.labels.first()?))) {
+    for (error, label) in findings.errors().filter_map(|error| Some((error, place(error)?))) {
         let start = (label.location.file, label.location.span.start);
         match (error.code, &error.fix) {
             ("manifest::unknown-key", Some(fix)) => drop(meant.insert(label.location, fix.replacement.as_str())),
@@ -72,6 +73,11 @@ pub(super) fn assess<'t>(
     assessor.connectors();
     assessor.others();
     assessor.damage
+}
+
+/// The label by which an error belongs to a declaration. The last one of an error in a `.sql` file is in the manifest.
+fn place(error: &Diagnostic) -> Option<&Label> {
+    if error.code.starts_with("sql::") { error.labels.last() } else { error.labels.first() }
 }
 
 impl<'t> Assessor<'_, 't> {

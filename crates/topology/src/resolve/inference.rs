@@ -5,7 +5,9 @@
 //!
 //! * [`slots`]: which keys and values must have the same type.
 //! * [`shape`]: the type that the expressions of one stage give.
+//! * [`query`]: the stages of a query, which depend on the types around it.
 
+mod query;
 mod shape;
 mod slots;
 
@@ -26,6 +28,7 @@ use crate::internal::typing::{Member, Named, ProcessorScope, Record, SchemaText,
 use crate::name::SchemaName;
 use crate::rule::UNINFERRED;
 use crate::source::{Location, Spanned};
+use query::Known;
 use shape::Shape;
 use slots::{Slot, Slots};
 
@@ -49,12 +52,20 @@ pub(super) fn plan(topology: &Topology, outputs: &Outputs) -> Plan {
     let (types, mut plan) = (Types::of(topology, &rust), Plan::default());
     let open = outputs.open.borrow();
     for (service, processor) in topology.processors() {
-        let open_of = |stage: &Stage| open.get(&(service.name.to_string(), stage.name.to_string()));
-        let slots = Slots::new(topology, processor, |stage| open_of(stage).is_some_and(|open| open.lacks_type));
+        let key = |stage: &Stage| (service.name.to_string(), stage.name.to_string());
+        let (open_of, is_query) = (|it: &Stage| open.get(&key(it)), |it: &Stage| outputs.is_open_query(&key(it)));
+        let slots = Slots::new(topology, processor, |it| open_of(it).is_some_and(|open| open.lacks_type), is_query);
         let scope = ProcessorScope::new(&types, service, processor);
         let mut flow = Flow { topology, outputs, service, processor, scope, slots, inferred: BTreeMap::new() };
+        let (mut known, modes) = (Vec::new(), processor.changelog_modes());
         for (index, stage) in processor.flow.iter().enumerate() {
+            if is_query(stage) {
+                known.push(flow.query(StageId(index), (&known, &modes), &mut plan));
+                continue;
+            }
             flow.stage(StageId(index), open_of(stage).unwrap_or(&OpenStage::default()), &mut plan);
+            let is_settled = stage.inputs.iter().all(|input| matches!(known[input.value.0], Known::Settled));
+            known.push(if is_settled { Known::Settled } else { Known::Waiting });
         }
     }
     plan
@@ -80,7 +91,7 @@ impl Flow<'_> {
     fn stage(&mut self, id: StageId, open: &OpenStage, plan: &mut Plan) {
         let stage = self.processor.stage(id);
         let Some(side) = slots::computed_side(stage) else { return };
-        let (slot, key) = (self.slots.of(id, side), (self.service.name.to_string(), stage.name.to_string()));
+        let (slot, key) = (self.slots.of(id, side), self.key_of(stage));
         let required = self.slots.required(slot);
         let missing = required.and_then(|payload| self.missing(payload));
         let mut findings = Vec::new();
@@ -172,7 +183,8 @@ impl Flow<'_> {
         let group = self.processor.reading.group.as_str();
         let own = group.strip_prefix(self.topology.name.value.as_str()).and_then(|it| it.strip_prefix(['-', '.']));
         let side = slots::computed_side(stage).unwrap_or(Side::Value);
-        upper_camel_case(&format!("{}-{}-{}", own.unwrap_or(group), stage.origin(), side.as_str()).replace('.', "-"))
+        let origin = crate::sql::without_digest(stage.origin().as_str());
+        upper_camel_case(&format!("{}-{origin}-{}", own.unwrap_or(group), side.as_str()).replace('.', "-"))
     }
 
     /// The primitive type or the schema that already has values of this type.

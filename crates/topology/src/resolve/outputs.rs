@@ -5,11 +5,13 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use crate::diagnostic::Diagnostic;
 use crate::internal::ir::{Payload, SchemaDraft};
 use crate::name::SchemaName;
 use crate::source::{Location, Spanned};
+use crate::sql;
 
 /// The names of a processor and of one of its stages. Locations would not do, because YAML aliases share them.
 pub(super) type StageKey = (String, String);
@@ -22,6 +24,17 @@ pub(super) struct Outputs {
     pub(super) open: RefCell<BTreeMap<StageKey, OpenStage>>,
     /// The paths of the schema files that do not exist.
     pub(super) missing: RefCell<BTreeSet<String>>,
+    /// The queries, which all passes share.
+    pub(super) queries: Rc<RefCell<BTreeMap<StageKey, OpenQuery>>>,
+}
+
+/// A stage that has `sql`.
+#[derive(Debug)]
+pub(super) struct OpenQuery {
+    pub(super) syntax: sql::Query,
+    pub(super) options: sql::Options,
+    /// `None` until the types around it are known.
+    pub(super) lowered: Option<Result<sql::Lowered, sql::Error>>,
 }
 
 /// What a stage says about an output that is not complete without inference.
@@ -57,6 +70,8 @@ pub(super) struct Plan {
     pub(super) untyped: BTreeSet<Location>,
     pub(super) drafts: Vec<SchemaDraft>,
     pub(super) findings: Vec<Diagnostic>,
+    /// Whether a query has been lowered, so that the first pass must be repeated with its stages.
+    pub(super) has_new_stages: bool,
 }
 
 /// An output type. Schemas are named, because their ids differ between the passes.
@@ -78,12 +93,19 @@ pub(super) struct InferredSchema {
 }
 
 impl Outputs {
-    pub(super) fn planned(plan: Plan) -> Self {
-        Self { plan: Some(plan), ..Self::default() }
+    /// The state of the pass that follows this one.
+    pub(super) fn next(&self, plan: Plan) -> Self {
+        Self { plan: Some(plan).filter(|plan| !plan.has_new_stages), queries: self.queries.clone(), ..Self::default() }
+    }
+
+    /// Whether a stage stands for a query that has not been lowered.
+    pub(super) fn is_open_query(&self, stage: &StageKey) -> bool {
+        self.queries.borrow().get(stage).is_some_and(|query| query.lowered.is_none())
     }
 
     /// Whether the first pass has met something that needs a second one.
     pub(super) fn has_placeholders(&self) -> bool {
-        self.plan.is_none() && !(self.open.borrow().is_empty() && self.missing.borrow().is_empty())
+        let has_queries = !self.queries.borrow().is_empty();
+        self.plan.is_none() && (has_queries || !self.open.borrow().is_empty() || !self.missing.borrow().is_empty())
     }
 }

@@ -118,6 +118,21 @@ impl<'t> Types<'t> {
         Some(Type::from(&self.rust.fields(*id).first()?.rust_type))
     }
 
+    /// The names of the values of an enum of Avro or JSON Schema; `None` for any other type.
+    pub(crate) fn symbols(&self, value: &Type) -> Option<Vec<String>> {
+        match value {
+            Type::Named(Named::Avro(id)) => match &self.topology.avro.get(*id).kind {
+                NamedKind::Enum { symbols, .. } => Some(symbols.iter().map(|symbol| symbol.name.to_string()).collect()),
+                _ => None,
+            },
+            Type::Named(Named::Json(id)) => match &self.json().definitions()[*id].kind {
+                Kind::Enum(symbols) => Some(symbols.clone()),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
     /// The fields of a record; none for any other type.
     pub(crate) fn members(&self, record: &Type) -> Vec<Member> {
         match record {
@@ -251,7 +266,11 @@ fn message_members(message: &MessageDescriptor) -> Vec<Member> {
 
 fn of_field(field: &FieldDescriptor) -> Type {
     let value = match field.kind() {
-        _ if field.is_map() => return Type::Unknown,
+        FieldKind::Message(entry) if field.is_map() => {
+            let [key, value] = [entry.map_entry_key_field(), entry.map_entry_value_field()].map(|it| of_field(&it));
+            let is_known = *key.not_null() == Type::String && *value.not_null() != Type::Unknown;
+            return if is_known { Type::Map(Box::new(value.not_null().clone())) } else { Type::Unknown };
+        }
         FieldKind::Double => Type::F64,
         FieldKind::Float => Type::F32,
         FieldKind::Int32 | FieldKind::Sint32 | FieldKind::Sfixed32 | FieldKind::Enum(_) => Type::I32,

@@ -338,6 +338,8 @@ impl<'i> Infer<'i> {
         };
         match (&arguments[..], self.returned(&function.path)) {
             ([inner], _) if function.path.is_ident("Some") => inner.clone().optional(),
+            // A query repeats a row for each item of an array.
+            ([row, _], _) if is_unnest(&function.path) => row.clone().list(),
             ([inner], Type::AnyDecimal(_)) if function.path.segments.len() > 1 => Type::AnyDecimal(inner.scale()),
             (_, returned) => returned,
         }
@@ -353,7 +355,9 @@ impl<'i> Infer<'i> {
             "new" if owner() == Type::String => Type::String,
             "try_from" if function.segments.len() > 1 => Type::Result(Box::new(owner())),
             _ if function.segments.len() > 1 || self.local(&name).is_some() => Type::Unknown,
-            _ if processor.is_function(&name) => processor.returns.get(&name).cloned().unwrap_or(Type::Unknown),
+            _ if processor.is_function(&name) => {
+                processor.signatures.get(&name).map_or(Type::Unknown, |it| it.returned.clone())
+            }
             "header" => Type::String.optional(),
             _ if name.starts_with(char::is_lowercase) => Type::Unknown,
             _ => Some(self.named(function.segments.iter()))
@@ -393,6 +397,11 @@ impl<'ast> Visit<'ast> for Infer<'_> {
         self.locals.extend((pattern.ident != "None").then(|| (pattern.ident.to_string(), Type::Unknown)));
         visit::visit_pat_ident(self, pattern);
     }
+}
+
+fn is_unnest(function: &syn::Path) -> bool {
+    let path: Vec<String> = function.segments.iter().map(|segment| segment.ident.to_string()).collect();
+    path == ["sql", "unnest"] || path == ["sql", "left_unnest"]
 }
 
 /// The type of an arithmetic operation of which one operand is a decimal.

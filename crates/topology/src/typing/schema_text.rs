@@ -151,7 +151,7 @@ impl SchemaText<'_> {
     }
 
     fn protobuf(&self, value: &Type, imports: &mut BTreeSet<String>) -> Option<String> {
-        let is_plain = |inner: &Type| !matches!(inner, Type::Option(_) | Type::Vec(_));
+        let is_plain = |inner: &Type| !matches!(inner, Type::Option(_) | Type::Vec(_) | Type::Map(_));
         let name = match value {
             Type::Bool => "bool",
             Type::I32 => "int32",
@@ -164,6 +164,9 @@ impl SchemaText<'_> {
                 return Some(format!("optional {}", self.protobuf(inner, imports)?));
             }
             Type::Vec(item) if is_plain(item) => return Some(format!("repeated {}", self.protobuf(item, imports)?)),
+            Type::Map(value) if is_plain(value) => {
+                return Some(format!("map<string, {}>", self.protobuf(value, imports)?));
+            }
             Type::Named(Named::Message(message)) => {
                 let file = message.parent_file();
                 // The file of a schema has no name in its own descriptors.

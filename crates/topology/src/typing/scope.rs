@@ -7,6 +7,7 @@ use schema::avro::Logical;
 
 use super::catalog::{Member, Types};
 use super::model::{Named, Record, Type};
+use super::written::Signature;
 use crate::internal::ir::{JoinKind, Payload, Processor, RecordContext, Service, Setting, SettingKind};
 
 /// The names that all expressions of a processor share.
@@ -15,8 +16,8 @@ pub struct ProcessorScope<'s> {
     pub(crate) types: &'s Types<'s>,
     /// The user-defined functions.
     pub(crate) functions: Option<&'s BTreeSet<String>>,
-    /// The return types of those functions, where they are known.
-    pub(super) returns: BTreeMap<String, Type>,
+    /// The signatures of those functions, where they are known.
+    pub(crate) signatures: BTreeMap<String, Signature>,
     /// The fields of the variable `settings`.
     pub(crate) settings: &'s [Setting],
 }
@@ -47,7 +48,7 @@ impl<'s> ProcessorScope<'s> {
         Self {
             types,
             functions: functions.map(|functions| &functions.names),
-            returns: functions.map(|functions| types.signatures(functions)).unwrap_or_default(),
+            signatures: functions.map(|functions| types.signatures(functions)).unwrap_or_default(),
             settings: service.expression_settings(),
         }
     }
@@ -74,6 +75,11 @@ impl<'s> ProcessorScope<'s> {
     pub fn seen(&self, payload: Payload) -> Type {
         let value = self.types.payload(payload);
         self.types.wrapped(&value).filter(|_| self.types.topology.is_unwrapped(payload)).unwrap_or(value)
+    }
+
+    /// The type of the variable `settings`, if there is one.
+    pub(crate) fn settings_type(&self) -> Option<Type> {
+        (!self.settings.is_empty()).then(|| record("Settings", self.settings.iter().map(setting).collect()))
     }
 
     pub(crate) fn is_function(&self, name: &str) -> bool {
@@ -118,9 +124,6 @@ impl Scope<'_> {
     /// The type of any name.
     pub(super) fn name(&self, name: &str) -> Type {
         let time = || Type::Logical(Logical::TimestampMillis);
-        let record = |name: &str, members| {
-            Type::Named(Named::Record(Arc::new(Record { name: name.into(), full_name: None, members })))
-        };
         match self.variable(name) {
             // A wrapper can often be used as its value, which only the compiler can decide.
             Some(value) if self.processor.types.wrapped(value.not_null()).is_some() => {
@@ -135,7 +138,7 @@ impl Scope<'_> {
             None => match name {
                 RecordContext::TIME => time(),
                 RecordContext::WINDOW => record("Window", ["start", "end"].map(|end| Member::new(end, time())).into()),
-                Setting::VARIABLE => record("Settings", self.processor.settings.iter().map(setting).collect()),
+                Setting::VARIABLE => self.processor.settings_type().unwrap_or(Type::Unknown),
                 _ => Type::Unknown,
             },
         }
@@ -149,6 +152,11 @@ impl Scope<'_> {
             || (self.has_headers && name == "header")
             || self.processor.is_function(name)
     }
+}
+
+/// The type of a record that has no schema.
+pub(crate) fn record(name: &str, members: Vec<Member>) -> Type {
+    Type::Named(Named::Record(Arc::new(Record { name: name.into(), full_name: None, members })))
 }
 
 fn setting(setting: &Setting) -> Member {

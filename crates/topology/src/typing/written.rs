@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::avro::Logical;
+use syn::visit::{self, Visit};
 use syn::{GenericArgument, Item, PathArguments, PathSegment, ReturnType, UseTree};
 
 use super::catalog::{Defined, Types};
@@ -11,6 +12,22 @@ use crate::internal::ir::{Functions, Payload, SchemaKind};
 
 /// The modules through which the generated types and those of the codec can be named.
 const OWN_MODULES: [&str; 4] = ["crate", "events", "topology_runtime", "codec"];
+
+/// The types of a user-defined function, as far as they are known.
+#[derive(Debug)]
+pub(crate) struct Signature {
+    pub(crate) parameters: Vec<Parameter>,
+    pub(crate) returned: Type,
+}
+
+#[derive(Debug)]
+pub(crate) struct Parameter {
+    pub(crate) value: Type,
+    /// Whether it is a reference, or an `Option` of one.
+    pub(crate) is_borrowed: bool,
+    /// Whether it has no other reference than that shared one.
+    pub(crate) is_plain: bool,
+}
 
 impl Types<'_> {
     /// The type that a syntax tree names. `shadowed` are names that mean something else where it is written.
@@ -90,8 +107,8 @@ impl Types<'_> {
         found.next().filter(|_| found.next().is_none()).unwrap_or(Type::Unknown)
     }
 
-    /// The return types of the functions that a `functions` file defines.
-    pub(super) fn signatures(&self, functions: &Functions) -> BTreeMap<String, Type> {
+    /// The signatures of the functions that a `functions` file defines.
+    pub(super) fn signatures(&self, functions: &Functions) -> BTreeMap<String, Signature> {
         let text = functions.files.first().map_or("", |(_, text)| text.as_str());
         let Some(file) = crate::expression::parse_items(text) else { return BTreeMap::new() };
         let mut shadowed = BTreeSet::new();
@@ -111,9 +128,33 @@ impl Types<'_> {
             let signature = &function.sig;
             let ReturnType::Type(_, returned) = &signature.output else { return None };
             let is_plain = signature.asyncness.is_none() && signature.generics.type_params().next().is_none();
-            is_plain.then(|| (signature.ident.to_string(), self.returned(returned, &shadowed)))
+            let parameters = signature.inputs.iter().filter_map(|input| match input {
+                syn::FnArg::Typed(typed) => Some(self.parameter(&typed.ty, &shadowed)),
+                syn::FnArg::Receiver(_) => None,
+            });
+            let returned = self.returned(returned, &shadowed);
+            is_plain.then(|| (signature.ident.to_string(), Signature { parameters: parameters.collect(), returned }))
         });
         schema::internal::CollectMap::collect_map(signatures)
+    }
+
+    fn parameter(&self, syntax: &syn::Type, shadowed: &BTreeSet<String>) -> Parameter {
+        let (value, mut references) = (self.written(syntax, shadowed), References::default());
+        references.visit_type(syntax);
+        let inside = match syntax {
+            syn::Type::Path(path) if value.is_nullable() => match path.path.segments.last().map(|it| &it.arguments) {
+                Some(PathArguments::AngleBracketed(arguments)) => arguments.args.first(),
+                _ => None,
+            },
+            _ => None,
+        };
+        let outermost = if let Some(GenericArgument::Type(inner)) = inside { inner } else { syntax };
+        let is_borrowed = matches!(outermost, syn::Type::Reference(it) if it.mutability.is_none());
+        // Only `&str` stands for a borrowed string, and an `Option` of a slice is not one of a `Vec`.
+        let borrows_string = is_borrowed && *value.not_null() == Type::String && references.names_string;
+        let is_odd =
+            borrows_string || (is_borrowed && value.is_nullable() && (inside.is_none() || references.has_slice));
+        Parameter { is_plain: references.count == usize::from(is_borrowed) && !is_odd, is_borrowed, value }
     }
 
     /// As [`written`](Self::written), and also reads a `Result` with any path, such as `anyhow::Result<i64>`.
@@ -124,6 +165,23 @@ impl Types<'_> {
             }
             _ => self.written(syntax, shadowed),
         }
+    }
+}
+
+/// The references in a type.
+#[derive(Default)]
+struct References {
+    count: usize,
+    has_slice: bool,
+    names_string: bool,
+}
+
+impl<'ast> Visit<'ast> for References {
+    fn visit_type(&mut self, part: &'ast syn::Type) {
+        self.count += usize::from(matches!(part, syn::Type::Reference(_)));
+        self.has_slice |= matches!(part, syn::Type::Slice(_));
+        self.names_string |= matches!(part, syn::Type::Path(name) if name.path.is_ident("String"));
+        visit::visit_type(self, part);
     }
 }
 

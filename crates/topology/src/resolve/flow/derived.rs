@@ -1,4 +1,4 @@
-//! Inserts the stages that a `process` or an `enrich` needs upstream of itself.
+//! Inserts the stages that a `process`, a `dedupe` or an `enrich` needs upstream of itself.
 //!
 //! Each has its own name, and so its own internal topic. The checks of edits therefore treat it like any other stage.
 
@@ -26,7 +26,7 @@ pub(super) fn insert(written: Vec<Stage>, drafts: &Drafts<'_>, findings: &mut Fi
                 *input = EnrichInput::Repartition;
                 Some(("input", Operation::Repartition))
             }
-            Operation::Process { .. } => {
+            Operation::Process { .. } | Operation::Dedupe { .. } => {
                 let grace = drafts.get(stage.name.as_str()).and_then(|(_, draft)| draft.as_ref()?.grace);
                 grace.map(|grace| ("grace", Operation::Reorder { grace }))
             }

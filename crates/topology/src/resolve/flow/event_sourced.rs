@@ -36,6 +36,7 @@ pub(in crate::resolve) fn aggregate<'t>(
     Some(ServiceKind::Processor(Processor {
         reading,
         flow,
+        queries: Vec::new(),
         functions: Some(functions?),
         dependencies,
         state,

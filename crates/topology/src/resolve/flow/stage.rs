@@ -17,7 +17,7 @@ use crate::name::StageName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-const OPERATIONS: [&str; 20] = [
+const OPERATIONS: [&str; 21] = [
     "source",
     "table",
     "global",
@@ -37,17 +37,18 @@ const OPERATIONS: [&str; 20] = [
     "late",
     "join",
     "process",
+    "sql",
     "sink",
 ];
 /// The keys that apply only to some operations, each with those operations.
 const COMPANIONS: &[(&str, &[&str])] = &[
     ("history", &["table", "to_table"]),
-    ("ttl", &["table", "to_table", "aggregate"]),
+    ("ttl", &["table", "to_table", "aggregate", "sql"]),
     ("time", &["source", "table"]),
     ("choose", &["sink"]),
     ("partition", &["sink"]),
     ("headers", &["sink"]),
-    ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process"]),
+    ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process", "sql"]),
     ("carry", &["map", "join"]),
     ("state", &["process"]),
     ("cogroup", &["aggregate"]),
@@ -55,12 +56,13 @@ const COMPANIONS: &[(&str, &[&str])] = &[
     ("kind", &["join"]),
     ("on", &["join"]),
     ("within", &["join"]),
-    ("grace", &["join", "process"]),
+    ("grace", &["join", "process", "dedupe", "sql"]),
+    ("emit", &["sql"]),
 ];
 /// Operations that read a topic.
 const SOURCES: [&str; 3] = ["source", "table", "global"];
 /// The keys that name input stages in place of `from`.
-const NAMING: [&str; 6] = ["to_table", "to_stream", "else", "merge", "late", "cogroup"];
+const NAMING: [&str; 7] = ["to_table", "to_stream", "else", "merge", "late", "cogroup", "sql"];
 
 /// A stage whose inputs are not yet resolved.
 pub(super) struct Draft<'t> {
@@ -73,7 +75,7 @@ pub(super) struct Draft<'t> {
     pub(super) time: Option<Expression>,
     pub(super) ttl: Option<Spanned<Duration>>,
     pub(super) headers: Vec<FieldMapping>,
-    /// The `grace` of a `process`.
+    /// The `grace` of a `process` or a `dedupe`.
     pub(super) grace: Option<Duration>,
     /// The `map` that computes with the results of an aggregation.
     pub(super) result: Option<Operation>,
@@ -81,9 +83,18 @@ pub(super) struct Draft<'t> {
     pub(super) is_untyped: bool,
 }
 
-pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &mut Findings) -> Option<Draft<'t>> {
-    let declared = entry.key.location();
-    let name = name("stage", entry.key.text(), declared, findings);
+/// A stage that has exactly one operation.
+pub(super) struct Checked<'t> {
+    name: Option<StageName>,
+    pub(super) fields: Fields<'t>,
+    pub(super) operation: Field<'t>,
+    /// The field that names its inputs, unless `from` does.
+    reader: Field<'t>,
+}
+
+/// Finds the operation of a stage, and reports the keys that do not belong to it.
+pub(super) fn checked<'t>(entry: &Field<'t>, findings: &mut Findings) -> Option<Checked<'t>> {
+    let name = name("stage", entry.key.text(), entry.key.location(), findings);
     let fields = Fields::of_named(&STAGE, entry.key, entry.value, findings)?;
     let mut operations: Vec<_> = OPERATIONS.iter().filter_map(|key| fields.get(key)).collect();
     // The `map` of a join is its output mapping, not a second operation.
@@ -103,6 +114,16 @@ pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &m
     for field in companions.filter_map(|(key, _)| fields.get(key)) {
         findings.push(misplaced(&field, &operation));
     }
+    Some(Checked { name, fields, operation, reader })
+}
+
+pub(super) fn draft<'t>(
+    entry: &Field<'t>,
+    Checked { name, fields, operation, reader }: Checked<'t>,
+    output: &Output<'_, 't>,
+    findings: &mut Findings,
+) -> Option<Draft<'t>> {
+    let (declared, word) = (entry.key.location(), operation.key_name());
     let inputs = inputs(&fields, reader, findings);
     let was = fields.get("was").and_then(|field| field.name("stage", findings));
     let time = fields.get("time").filter(|_| matches!(word, "source" | "table"));
@@ -111,7 +132,10 @@ pub(super) fn draft<'t>(entry: &Field<'t>, output: &Output<'_, 't>, findings: &m
     let ttl = ttl.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
     let headers = fields.get("headers").filter(|_| word == "sink");
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
-    let grace = fields.get("grace").filter(|_| word == "process").and_then(|field| time::duration(&field, findings));
+    let grace = fields
+        .get("grace")
+        .filter(|_| matches!(word, "process" | "dedupe"))
+        .and_then(|field| time::duration(&field, findings));
     // The aggregate functions of a cogroup refer to its input stages by name, so pass those stages along.
     let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
     let operation = self::operation(&fields, (&operation, members), output, findings)?;
@@ -262,8 +286,11 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
             .help(format!("remove `{key}`, and write `store: {}` on the processor", field.value.text())),
         "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
         "grace" => finding
-            .note("On a stage, `grace` configures a stream-table join or a `process`.")
+            .note("On a stage, `grace` configures a stream-table join, a `process`, a `dedupe` or a query.")
             .help("remove `grace`, or move it into the `window` of an aggregate"),
+        "emit" => finding
+            .note("On a stage, `emit` configures the windows of a query.")
+            .help("remove `emit`, or move it into the `window` of an aggregate"),
         "kind" | "on" | "within" => finding.note("This key configures a `join`.").help(format!("remove `{key}`")),
         _ => finding
             .note("`into` declares the output type of a stage that transforms its records.")

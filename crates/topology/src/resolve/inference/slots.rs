@@ -37,13 +37,21 @@ fn member(stage: StageId, side: Side) -> Slot {
 }
 
 impl Slots {
-    pub(super) fn new(topology: &Topology, processor: &Processor, lacks_type: impl Fn(&Stage) -> bool) -> Self {
+    pub(super) fn new(
+        topology: &Topology,
+        processor: &Processor,
+        lacks_type: impl Fn(&Stage) -> bool,
+        is_query: impl Fn(&Stage) -> bool,
+    ) -> Self {
         let count = 2 * processor.flow.len();
         let mut slots = Self { parents: (0..count).collect(), required: vec![None; count] };
         let (mut declared, mut of_sinks) = (Vec::new(), Vec::new());
         for (index, stage) in processor.flow.iter().enumerate() {
             for (side, payload) in [(Side::Key, stage.key), (Side::Value, stage.value)] {
                 let own = member(StageId(index), side);
+                if side == Side::Key && is_query(stage) {
+                    continue;
+                }
                 if stage.inputs.is_empty() || computed_side(stage) == Some(side) {
                     declared.extend((stage.inputs.is_empty() || !lacks_type(stage)).then_some((own, payload)));
                     continue;

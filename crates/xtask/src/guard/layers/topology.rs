@@ -20,6 +20,7 @@ pub(super) const CRATE: Layered = Layered {
         &["rust"],
         &["typing"],
         // Resolution
+        &["sql"],
         &["grammar"],
         &["resolve"],
         // Analysis
