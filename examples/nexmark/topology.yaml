@@ -4,6 +4,8 @@ version: 2
 
 runtime: { path: ../.. }
 
+include: [sql.yaml]
+
 allow: { topic::no-producer: the benchmark writes the events, topic::no-consumer: the benchmark reads the results }
 
 environments:

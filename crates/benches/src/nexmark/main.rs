@@ -36,6 +36,9 @@ const DEFAULT_ROUNDS: u32 = 3;
 /// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
 const ON_DISK: [&str; 5] = ["q11", "q16", "q18", "q19", "q20"];
 
+/// The queries that `sql.yaml` lacks.
+const WITHOUT_SQL: [&str; 2] = ["q6", "q8"];
+
 /// The options and variables of a run.
 struct Settings {
     queries: Vec<String>,
@@ -65,6 +68,8 @@ enum Sides {
     Alone,
     /// Only Flink runs, to store its measurements.
     Flink,
+    /// The queries in SQL run beside the flows, and Flink does not run.
+    Sql,
 }
 
 /// A query, its input topics, and which of its output records are final results.
@@ -109,12 +114,18 @@ const WITH_WINDOWS: [Query; 5] = [
 
 fn main() -> ExitCode {
     let settings = Settings::read();
-    let is_wanted =
-        |query: &Query| settings.queries.is_empty() || settings.queries.iter().any(|name| name == query.name);
+    let is_sql = settings.sides == Sides::Sql;
+    let is_wanted = |query: &Query| {
+        let is_named = settings.queries.is_empty() || settings.queries.iter().any(|name| name == query.name);
+        is_named && !(is_sql && WITHOUT_SQL.contains(&query.name))
+    };
+    let in_sql = |query: &Query| Query { name: format!("sql-{}", query.name).leak(), ..*query };
     let [plain, windowed]: [Vec<Query>; 2] =
         [&WITHOUT_WINDOWS[..], &WITH_WINDOWS].map(|queries| queries.iter().copied().filter(is_wanted).collect());
     let runs_services = settings.sides != Sides::Flink;
-    let services: Vec<&str> = plain.iter().chain(&windowed).filter(|_| runs_services).map(|query| query.name).collect();
+    let queries = || plain.iter().chain(&windowed).filter(|_| runs_services);
+    let services = queries().copied().chain(queries().filter(|_| is_sql).map(in_sql));
+    let services: Vec<&str> = services.map(|query| query.name).collect();
     Project::build(&services, settings.storage);
     let node = Node::start();
     let project = Project::apply(&node);
@@ -123,6 +134,9 @@ fn main() -> ExitCode {
     let (mut report, mut flink) = (Report::begin(&settings), None);
     let mut run = |query: Query| {
         let ours = runs_services.then(|| project.measure(&node, query, &settings));
+        if is_sql {
+            return report.add(query.name, Some(&project.measure(&node, in_sql(&query), &settings)), ours.as_ref());
+        }
         let file = stored::path(query, &settings);
         let mut theirs = matches!(settings.sides, Sides::Reuse | Sides::Alone).then(|| stored::read(&file)).flatten();
         if theirs.is_none() && settings.sides != Sides::Alone {
@@ -146,6 +160,7 @@ impl Settings {
                 "--reuse" => sides = Sides::Reuse,
                 "--alone" => sides = Sides::Alone,
                 "--flink" => sides = Sides::Flink,
+                "--sql" => sides = Sides::Sql,
                 name if WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).any(|query| query.name == name) => {
                     queries.push(arg);
                 }

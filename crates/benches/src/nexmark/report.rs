@@ -3,8 +3,8 @@
 
 use std::process::ExitCode;
 
-use crate::Settings;
 use crate::usage::{Measurement, Usage};
+use crate::{Settings, Sides};
 
 /// A figure that is compared, with its name.
 type Comparison = (&'static str, fn(&Usage) -> f64);
@@ -14,6 +14,8 @@ const COMPARISONS: [Comparison; 3] =
 
 pub(crate) struct Report {
     millions: f64,
+    /// The names of the measured side and of its peer.
+    sides: [&'static str; 2],
     /// The queries with equal results, and their ratio in each comparison.
     ratios: Vec<(&'static str, [f64; 3])>,
     /// The queries whose results differ or are empty.
@@ -23,15 +25,16 @@ pub(crate) struct Report {
 impl Report {
     pub(crate) fn begin(settings: &Settings) -> Self {
         println!("{} events; medians. CPU, JIT, GC and broker are CPU seconds per million events.", settings.events);
-        println!("CPU includes GC and excludes JIT. A ratio is Flink's figure divided by ours.");
+        let sides @ [ours, theirs] = if settings.sides == Sides::Sql { ["SQL", "flow"] } else { ["topology", "Flink"] };
+        println!("CPU includes GC and excludes JIT. A ratio is the figure of {theirs} divided by that of {ours}.");
         println!(
             "query side        CPU         range    JIT     GC broker  written MB  peak MB  wall s  rounds  results"
         );
-        Self { millions: f64::from(settings.events) / 1e6, ratios: Vec::new(), failed: Vec::new() }
+        Self { millions: f64::from(settings.events) / 1e6, sides, ratios: Vec::new(), failed: Vec::new() }
     }
 
     pub(crate) fn add(&mut self, query: &'static str, ours: Option<&Measurement>, theirs: Option<&Measurement>) {
-        for (side, measurement) in [("topology", ours), ("Flink", theirs)] {
+        for (side, measurement) in self.sides.into_iter().zip([ours, theirs]) {
             if let Some(measurement) = measurement {
                 println!("{query:<5} {side:<8} {}", self.row(measurement));
             }
