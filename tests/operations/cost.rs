@@ -39,6 +39,8 @@ fn measure_while_producing(project: &TestProject) -> Value {
             }
             cost.join().expect("the thread does not panic")
         });
-        serde_json::from_str(&outcome.stdout).map_err(|_| outcome.transcript())
+        // A failure is a JSON document too.
+        let document = serde_json::from_str::<Value>(&outcome.stdout).ok();
+        document.filter(|document| document.get("load").is_some()).ok_or_else(|| outcome.transcript())
     })
 }

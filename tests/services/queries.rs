@@ -60,7 +60,7 @@ fn compare(name: &str, seed: u64, count: usize) {
         tests.insert(format!("history {number} of seed {seed}"), test);
     }
     let processor = json!({ "flow": flow, "idle": "1m", "tests": tests });
-    let folder = project::fixture("queries", name);
+    let folder = project::fixture("sql-stages", name);
     let manifest = json!({ "topics": topics, "processors": { "generated-queries": processor } });
     fs::write(folder.join("queries.yaml"), format!("{manifest:#}")).expect("the copy is writable");
     let _lock = project::build_lock();

@@ -8,7 +8,7 @@
 //! * Values: [`kind`] has the types, [`expr`] the typed expressions, [`cast`] their conversions, and [`operator`] the
 //!   operators. [`bind`] types the syntax, and resolves its names and functions.
 //! * Rows: [`boundary`] describes the stages around the query, [`relation`] an intermediate result, and [`plan`] the steps
-//!   that produce it. [`lower`] adds the steps of each clause.
+//!   that produce it. [`mod@lower`] adds the steps of each clause.
 //! * Output: [`stages`] decides which steps and fields are needed, and [`rust`] writes their expressions.
 
 mod error;

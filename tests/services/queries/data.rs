@@ -1,4 +1,4 @@
-//! A seeded history of the topics of `tests/fixtures/queries`, as the input of a manifest test and as tables.
+//! A seeded history of the topics of `tests/fixtures/sql-stages`, as the input of a manifest test and as tables.
 
 use fastrand::Rng;
 use serde_json::{Value, json};

@@ -105,7 +105,7 @@ impl Relation {
         match &value.op {
             Op::Not if value.args[0].op == Op::IsNull => self.learn_not_null(&value.args[0].args[0]),
             Op::Call(..) | Op::Compare(_) | Op::Quotient | Op::Member(..) => {
-                value.args.iter().for_each(|it| self.learn_not_null(it))
+                value.args.iter().for_each(|it| self.learn_not_null(it));
             }
             _ => {}
         }

@@ -32,10 +32,10 @@ processors:
 fn with_stages(stages: &str) -> Loaded {
     let read = |path: &str| {
         let text = match path {
-            "order.avsc" => include_str!("../../../../tests/fixtures/queries/schemas/order.avsc"),
-            "payment.proto" => include_str!("../../../../tests/fixtures/queries/schemas/payment.proto"),
-            "customer.avsc" => include_str!("../../../../tests/fixtures/queries/schemas/customer.avsc"),
-            "region.json" => include_str!("../../../../tests/fixtures/queries/schemas/region.json"),
+            "order.avsc" => include_str!("../../../../tests/fixtures/sql-stages/schemas/order.avsc"),
+            "payment.proto" => include_str!("../../../../tests/fixtures/sql-stages/schemas/payment.proto"),
+            "customer.avsc" => include_str!("../../../../tests/fixtures/sql-stages/schemas/customer.avsc"),
+            "region.json" => include_str!("../../../../tests/fixtures/sql-stages/schemas/region.json"),
             "seat.avsc" => {
                 r#"{"type": "record", "name": "Seat", "fields": [{"name": "a", "type": "int"}, {"name": "b", "type": "int"}]}"#
             }
