@@ -10,6 +10,7 @@ use crate::{AnyDecimal, Date, Decimal};
 
 /// The result of a cast that can fail.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Cast<T>(pub Result<T, String>);
 
 impl<T> Cast<T> {

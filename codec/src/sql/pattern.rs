@@ -14,7 +14,7 @@ const CACHED: usize = 256;
 pub fn like(text: &str, pattern: &str, escape: &str) -> bool {
     let escape = escape.chars().next();
     let (mut text, mut pattern) = (text.chars(), pattern.chars());
-    // The rest of the pattern after its last `%`, and the rest of the text from which that was last tried.
+    // The rest of the pattern after its last `%`, and the rest of the string from which that was last tried.
     let mut retry = None;
     loop {
         let is_match = match pattern.next() {
@@ -64,7 +64,7 @@ fn with_regex<T>(pattern: &str, flags: &str, apply: impl FnOnce(&Regex) -> T) ->
     })
 }
 
-/// Whether the text contains a match.
+/// Whether the string contains a match.
 pub fn regexp_like(text: &str, pattern: &str, flags: &str) -> bool {
     with_regex(pattern, flags, |regex| regex.is_match(text))
 }

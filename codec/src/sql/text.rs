@@ -23,17 +23,17 @@ fn recased<I: ExactSizeIterator<Item = char>>(letter: char, recase: fn(char) -> 
     Some(recase(letter)).filter(|other| other.len() == 1).and_then(|mut other| other.next()).unwrap_or(letter)
 }
 
-/// The text in upper case.
+/// The string in upper case.
 pub fn upper(text: &str) -> String {
     text.chars().map(|letter| recased(letter, char::to_uppercase)).collect()
 }
 
-/// The text in lower case.
+/// The string in lower case.
 pub fn lower(text: &str) -> String {
     text.chars().map(|letter| recased(letter, char::to_lowercase)).collect()
 }
 
-/// The text with only the first letter of each word in upper case.
+/// The string with only the first letter of each word in upper case.
 pub fn initcap(text: &str) -> String {
     let mut is_in_word = false;
     let recase = |letter: char| match std::mem::replace(&mut is_in_word, letter.is_alphanumeric()) {
@@ -84,7 +84,7 @@ pub fn strpos(text: &str, part: &str) -> i32 {
     text.find(part).map_or(0, |at| length(&text[..at]) + 1)
 }
 
-/// Whether the text starts with `prefix`.
+/// Whether the string starts with `prefix`.
 pub fn starts_with(text: &str, prefix: &str) -> bool {
     text.starts_with(prefix)
 }
@@ -131,7 +131,7 @@ fn bounded(repetitions: i64, bytes: usize) -> usize {
     }
 }
 
-/// The text, several times.
+/// The string, several times.
 pub fn repeat(text: &str, times: i64) -> String {
     text.repeat(bounded(times, text.len()))
 }
@@ -140,12 +140,12 @@ fn padding(text: &str, characters: i64, fill: &str) -> String {
     fill.chars().cycle().take(bounded(characters.saturating_sub(length(text).into()), 1)).collect()
 }
 
-/// Extends the text at its start to this many characters, or truncates it.
+/// Extends the string at its start to this many characters, or truncates it.
 pub fn lpad(text: &str, characters: i64, fill: &str) -> String {
     padding(text, characters, fill) + &left(text, characters.max(0))
 }
 
-/// Extends the text at its end to this many characters, or truncates it.
+/// Extends the string at its end to this many characters, or truncates it.
 pub fn rpad(text: &str, characters: i64, fill: &str) -> String {
     left(text, characters.max(0)) + &padding(text, characters, fill)
 }

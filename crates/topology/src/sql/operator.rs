@@ -148,7 +148,7 @@ pub(super) fn canonical(value: &Expr) -> Typed {
     }
 }
 
-/// Several values as the text of one key.
+/// Several values as one string key.
 pub(super) fn key_text(parts: &[Expr]) -> Typed {
     let text = |part: &Expr| match &part.kind {
         Kind::Numeric(_) => Ok(Expr::call("sql::text({})", [canonical(part)?], Kind::Text).optional()),

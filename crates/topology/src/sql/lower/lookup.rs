@@ -148,7 +148,7 @@ impl Lowering<'_> {
         let (left, right) = (text(Side::Left)?, text(Side::Right)?);
         join.sides[1].key = vec![("key".to_owned(), right.clone())];
         let operands = vec![left.within(Root::Side(Side::Left), None), right.within(Root::Side(Side::Right), None)];
-        // The equalities stay, because the text of a null equals itself.
+        // The equalities stay, because a null equals itself in a key.
         join.conditions.push(Expr::strict(Op::Compare(Comparison::Equal), operands, Kind::Boolean));
         self.store_side(join, Side::Right)?;
         self.key_equalities(join, Side::Right).ok_or_else(|| self.not_by_key(join))

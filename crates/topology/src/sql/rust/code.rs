@@ -23,7 +23,7 @@ impl Code {
         Self { is_atom: false, ..Self::new(text) }
     }
 
-    /// The text as an operand.
+    /// The code as an operand.
     pub(super) fn atom(&self) -> String {
         if self.is_atom { self.text.clone() } else { format!("({})", self.text) }
     }

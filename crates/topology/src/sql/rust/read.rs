@@ -20,7 +20,7 @@ const UNKNOWN_SYMBOL: &str = "UNRECOGNIZED";
 #[derive(Clone, Debug)]
 pub(super) struct Stored {
     text: String,
-    /// Whether the text has a `?` for an enclosing record that is null.
+    /// Whether the code has a `?` for an enclosing record that is null.
     exits: bool,
     access: Access,
 }
