@@ -168,7 +168,7 @@ fn apply(text: &mut String, change: ContentChange, encoding: Encoding) {
 
 /// Asks the editor to report changes on disk, such as those of a checkout.
 fn watch_files() -> Message {
-    let watchers = json!([{ "globPattern": "**/*.{yaml,yml,avsc,proto,json}" }]);
+    let watchers = json!([{ "globPattern": "**/*.{yaml,yml,avsc,avdl,proto,json,sql}" }]);
     let registration = json!({ "id": "files", "method": WATCHED_FILES, "registerOptions": { "watchers": watchers } });
     Request::new(1.into(), "client/registerCapability".to_owned(), json!({ "registrations": [registration] })).into()
 }

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use serde_json::{Value, json};
 
 /// The aliases that expressions can use, and a query that selects `k`, `a` and `b`. If `k` is not `0`, it identifies a row.
-pub(super) const TEMPLATES: [(&str, &str); 45] = [
+pub(super) const TEMPLATES: [(&str, &str); 46] = [
     ("o", "SELECT o.id AS k, {any} AS a, {any} AS b FROM orders o WHERE {bool}"),
     ("o", "SELECT o.id AS k, {text} AS a, {time} AS b FROM orders o"),
     ("o", "SELECT o.id AS k, round({dec}, 3) AS a, {bool} AS b FROM orders o"),
@@ -90,6 +90,10 @@ pub(super) const TEMPLATES: [(&str, &str); 45] = [
     (
         "c",
         "SELECT g.customer AS k, {any} AS a, g.n AS b FROM (SELECT o.customer, {agg:o} AS n FROM orders o GROUP BY o.customer) g LEFT JOIN customers c ON c.key = g.customer",
+    ),
+    (
+        "c",
+        "SELECT c.key AS k, g.region || c.key AS a, g.n AS b FROM customers c JOIN (SELECT c.region, {agg} AS n FROM customers c WHERE c.region IS NOT NULL GROUP BY c.region) g ON g.region = c.region",
     ),
     (
         "op",

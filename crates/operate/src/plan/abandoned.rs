@@ -10,7 +10,7 @@ use provision::plan::{Notice, Problem};
 use provision::{Connection, Plan};
 use records::partitions::PartitionId;
 use schema::internal::CollectMap as _;
-use topology::internal::ir::{FlowTopic, Service, Topology};
+use topology::internal::ir::{FlowTopic, Service, Stage, Topology};
 use topology::name::GroupId;
 
 use super::PlanRequest;
@@ -76,7 +76,7 @@ pub(super) async fn check(
             Err(why) => Err(why.clone()),
         };
         let (processor, topic) = (abandoned.service.name.to_string(), abandoned.topic.to_owned());
-        let help = abandoned.help(abandoned.successor(&all, topology, observed).as_deref());
+        let help = abandoned.help(abandoned.successor(&all, topology, observed));
         match backlog {
             Ok(Backlog::Unread(offsets)) => plan.problems.push(abandoned.problem(offsets, &help)),
             Ok(Backlog::InUse) => plan.notices.push(Notice::AbandonedTopicInUse { processor, topic, help }),
@@ -126,21 +126,25 @@ impl<'a> Abandoned<'a> {
     }
 
     /// The stage that replaces this topic's stage, if exactly one topic with this suffix is abandoned and one is new.
-    fn successor(&self, all: &[Self], topology: &Topology, observed: &Observed) -> Option<String> {
+    fn successor(&self, all: &[Self], topology: &Topology, observed: &Observed) -> Option<&Stage> {
         let alike = all.iter().filter(|other| (other.group, other.suffix) == (self.group, self.suffix));
         let is_new = |topic: &FlowTopic| {
             topic.name.as_str().ends_with(self.suffix) && !observed.topics.contains_key(topic.name.as_str())
         };
         let new: Vec<FlowTopic> = topology.flow_topics(self.service).into_iter().filter(is_new).collect();
         let ([topic], 1) = (new.as_slice(), alike.count()) else { return None };
-        Some(self.service.processor()?.stage(topic.role.stage()).name.to_string())
+        Some(self.service.processor()?.stage(topic.role.stage()))
     }
 
-    fn help(&self, successor: Option<&str>) -> String {
-        let old = self.stage;
-        let stage = successor.map_or_else(|| "the stage that replaces it".to_owned(), |name| format!("stage `{name}`"));
+    fn help(&self, successor: Option<&Stage>) -> String {
+        let (old, processor) = (self.stage, self.service.processor());
+        let rename = match processor.zip(successor).and_then(|(processor, stage)| processor.was_for(stage, old)) {
+            Some((was, stage)) => format!("write `was: {was}` on stage `{stage}`, or "),
+            None if processor.is_some_and(|processor| !processor.queries.is_empty()) => String::new(),
+            None => format!("write `was: {old}` on the stage that replaces it, or "),
+        };
         format!(
-            "write `was: {old}` on {stage}, or deploy the edit with `topology migrate {}` or `topology up` while the old flow is running",
+            "{rename}deploy the edit with `topology migrate {}` or `topology up` while the old flow is running",
             self.service.name
         )
     }

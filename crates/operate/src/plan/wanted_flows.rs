@@ -125,7 +125,9 @@ impl WantedFlow {
             group,
             digest,
             stores,
-            migrates_in_rollout: !changes.is_empty() && changes.iter().all(|(in_rollout, _)| *in_rollout),
+            migrates_in_rollout: !changes.is_empty()
+                && changes.iter().all(|(in_rollout, _)| *in_rollout)
+                && super::migration::require_no_rebuild(&report.plan, service).is_ok(),
             deleted: changes.iter().flat_map(|(_, values)| *values).cloned().collect(),
             deletable,
         })

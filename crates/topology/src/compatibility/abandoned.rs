@@ -34,13 +34,14 @@ pub(super) fn topics(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
             // Of equally similar candidates, the first is chosen, so that stages renamed together pair up in order.
             let best = candidates.rev().max_by_key(|(_, new)| now.resemblance(new, before, topic));
             let successor = best.map(|(index, _)| index).map(|index| now.stage(&added.remove(index)));
-            findings.push(finding(now.service, before.stage(topic).origin(), topic, successor));
+            findings.push(finding(now, before.stage(topic).origin(), topic, successor));
         }
     }
     findings
 }
 
-fn finding(service: &Service, old: &StageName, topic: &FlowTopic, successor: Option<&Stage>) -> Diagnostic {
+fn finding(flow: Flow<'_>, old: &StageName, topic: &FlowTopic, successor: Option<&Stage>) -> Diagnostic {
+    let Flow { service, processor, .. } = flow;
     let (name, topic) = (&service.name, &topic.name);
     let finding = Diagnostic::warning(
         TOPIC_ABANDONED,
@@ -49,15 +50,17 @@ fn finding(service: &Service, old: &StageName, topic: &FlowTopic, successor: Opt
     .note(
         "Records that are unread in it when the old flow stops are lost: their source offsets are already committed.",
     );
-    match successor {
-        Some(stage) => finding
+    if let Some((stage, (was, on))) = successor.and_then(|it| Some((it, processor.was_for(it, old.as_str())?))) {
+        return finding
             .label(stage.declared, "this stage gets a new topic instead")
-            .help(format!("write `was: {old}` on stage `{}` to continue with the old topic", stage.name)),
-        None => finding.label(service.declared, "this flow has changed").help(format!(
-            "deploy this flow with `topology migrate {name}`, which drains the topic; \
-             `was: {old}` needs a stage with the same keys and values"
-        )),
+            .help(format!("write `was: {was}` on stage `{on}` to continue with the old topic"));
     }
+    let limit =
+        processor.queries.is_empty().then(|| format!("; `was: {old}` needs a stage with the same keys and values"));
+    finding.label(service.declared, "this flow has changed").help(format!(
+        "deploy this flow with `topology migrate {name}`, which drains the topic{}",
+        limit.unwrap_or_default()
+    ))
 }
 
 impl<'t> Flow<'t> {

@@ -337,7 +337,10 @@ impl StatefulStage<'_> {
         )
         .label(self.stage.declared, "this name is new")
         .note("A state store is identified by the name of its stage.")
-        .help(format!("write `was: {old}` to keep the existing state"))
+        .help(match self.processor.was_for(self.stage, old.as_str()) {
+            Some((was, _)) => format!("write `was: {was}` to keep the existing state"),
+            None => "keep the aliases of the query, which name its stages".to_owned(),
+        })
     }
 
     fn windows(&self) -> Option<(WindowShape, Duration, Option<&'static str>)> {

@@ -13,7 +13,7 @@ use codec::state_identity::{DependencyKind, StateIdentity};
 
 use super::STATE_LEFT_BEHIND;
 use crate::diagnostic::Diagnostic;
-use crate::internal::ir::{Processor, Service, Stage, format_duration};
+use crate::internal::ir::{Processor, Query, Service, Stage, format_duration};
 use crate::rule::STATE_CHANGED;
 
 /// What an accepted edit does to one state store.
@@ -89,8 +89,13 @@ impl StoreChange {
 
     /// The change of a [dropped](codec::internal::dropped) stage, with a hint if `processor` may have renamed it.
     pub fn dropping(stage: &str, lines: BTreeSet<String>, processor: &Processor) -> Self {
-        let may_be_renamed = processor.has_state() && processor.flow.iter().all(|own| own.origin().as_str() != stage);
-        let hint = may_be_renamed.then(|| format!("if the stage was renamed, write `was: {stage}` to keep its state"));
+        let is_of = |query: &Query| stage.strip_prefix(&query.stage).is_some_and(|job| job.starts_with('-'));
+        let may_be_renamed =
+            processor.flow.iter().all(|own| own.origin().as_str() != stage) && !processor.queries.iter().any(is_of);
+        let stores = processor.flow.iter().filter(|own| may_be_renamed && own.operation.has_state());
+        // The shortest name is that of a query which has such a stage.
+        let was = stores.filter_map(|own| Some(processor.was_for(own, stage)?.0)).min_by_key(|was| was.len());
+        let hint = was.map(|was| format!("if the stage was renamed, write `was: {was}` to keep its state"));
         let verbs = lines.into_iter().chain(hint).collect();
         Self { verbs, migration: Some(Migration::default()), needs_savepoint: true, drops_stage: true }
     }

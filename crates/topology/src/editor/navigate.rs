@@ -54,14 +54,17 @@ impl Project {
         locations
     }
 
-    /// The included files, schema files and function files, each with the place that names it.
+    /// The included files, schema files, function files and queries, each with the place that names it.
     fn named_files(&self) -> Vec<(FileId, Location)> {
         let Some(topology) = &self.loaded.topology else { return Vec::new() };
         let includes = topology.includes.iter().map(|(file, named)| (*file, *named));
-        let schemas = topology.schemas.iter().map(|schema| (schema.source, schema.file.location));
+        let schemas = topology.schemas.iter().filter(|schema| !schema.is_built_in());
+        let schemas = schemas.map(|schema| (schema.source, schema.file.location));
+        let queries = topology.processors().flat_map(|(_, processor)| &processor.queries);
+        let queries = queries.filter_map(|query| Some((query.file?, query.location)));
         let functions = topology.processors().filter_map(|(_, processor)| processor.functions.as_ref());
         let functions = functions.filter_map(|functions| Some((self.file(&functions.path)?, functions.declared)));
-        includes.chain(schemas).chain(functions).collect()
+        includes.chain(schemas).chain(functions).chain(queries).collect()
     }
 }
 

@@ -29,6 +29,7 @@ topics:
     value: order
   theirs: { external: true, value: string }
 ";
+const QUERY: &str = "SELECT buyer.city, count(*) AS orders FROM orders GROUP BY 1";
 const FLOW: &str = "processors:\n  sorter:\n    flow:\n      all: { source: orders }\n";
 
 struct Fixture {
@@ -38,7 +39,7 @@ struct Fixture {
 }
 
 fn fixture(root: &str, team: &str) -> Fixture {
-    let texts = [("topology.yaml", root), ("team.yaml", team), ("order.avsc", ORDER)];
+    let texts = [("topology.yaml", root), ("team.yaml", team), ("order.avsc", ORDER), ("q.sql", QUERY)];
     let files = Files(texts.iter().map(|(path, text)| (*path, text.replace('‸', ""))).collect());
     let project = Project::load("topology.yaml", &files).unwrap();
     let at = texts.iter().find_map(|(path, text)| Some((project.file(path)?, text.find('‸')?))).unwrap();
@@ -140,6 +141,11 @@ fn definitions_lead_to_other_files() {
         (ROOT.to_owned(), "consumers: { c: { topics: [or‸ders] } }", ("topology.yaml", "orders")),
         (ROOT.replace("order.avsc", "ord‸er.avsc"), "", ("order.avsc", "")),
         (ROOT.replace("team.yaml", "te‸am.yaml"), "topics:", ("team.yaml", "")),
+        (
+            ROOT.to_owned(),
+            "processors: { p: { flow: { orders: { source: orders }, q: { sql: q.‸sql } } } }",
+            ("q.sql", ""),
+        ),
     ] {
         let Fixture { project, at, .. } = fixture(&root, team);
         let [found] = project.definitions(at.0, at.1)[..] else { panic!("{expected:?}") };

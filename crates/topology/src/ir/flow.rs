@@ -206,8 +206,21 @@ pub struct Query {
     pub stage: String,
     /// The text of the query in the manifest, or the path of its file.
     pub location: Location,
+    /// The file that has its text, unless the manifest does.
+    pub file: Option<crate::source::FileId>,
     /// The names of its stages, each with the keys that a manifest would give it.
     pub stages: Vec<(String, serde_json::Map<String, serde_json::Value>)>,
+}
+
+impl super::Processor {
+    /// The `was` with which a stage continues the stage `old`, and the stage of the manifest that must have it. Only
+    /// a query as a whole can be renamed, so its stages continue only those that had the same job.
+    pub fn was_for<'a>(&'a self, stage: &'a Stage, old: &'a str) -> Option<(&'a str, &'a str)> {
+        let has_stage = |query: &&Query| query.stages.iter().any(|(name, _)| name == stage.name.as_str());
+        let Some(query) = self.queries.iter().find(has_stage) else { return Some((old, stage.name.as_str())) };
+        let job = stage.origin().as_str().strip_prefix(&query.stage).filter(|job| !job.is_empty())?;
+        Some((old.strip_suffix(job)?, &query.stage))
+    }
 }
 
 impl super::Topology {

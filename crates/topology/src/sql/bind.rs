@@ -158,8 +158,9 @@ impl<'b> Binder<'b> {
                 ))
             }
             E::In { expr, target: InTarget::List(list), negated: is_negated, .. } => {
-                let (value, list) = (self.value(expr)?, self.values(list)?);
-                Ok(negated(is_negated, self.typed(operator::is_in(&value, &list))?))
+                let (value, items) = (self.value(expr)?, self.values(list)?);
+                self.check_no_null(list)?;
+                Ok(negated(is_negated, self.typed(operator::is_in(&value, &items))?))
             }
             E::AnyOp { right, .. } | E::AllOp { right, .. } if matches!(**right, E::Subquery(_)) => self.any(right),
             E::AnyOp { left, compare_op, right, .. } => self.quantified((left, compare_op, right), |holds| holds),
@@ -167,11 +168,13 @@ impl<'b> Binder<'b> {
             E::Case { operand, conditions, else_result, .. } => {
                 self.case(operand.as_deref(), conditions, else_result.as_deref())
             }
-            E::Subquery(_) | E::Exists { .. } | E::In { .. } => self.unsupported(
-                "SELECT",
-                "a subquery in an expression",
-                "`JOIN` a subquery in `FROM`; for `NOT IN` and `NOT EXISTS`, use a `LEFT JOIN` and test for null",
-            ),
+            E::Subquery(_) | E::Exists { .. } | E::In { .. } => {
+                // The range may still be at the start of the enclosing `SELECT`.
+                let inner = self.query.find("SELECT", Span { start: self.at.start + 1, ..self.at });
+                let help =
+                    "`JOIN` a subquery in `FROM`; for `NOT IN` and `NOT EXISTS`, use a `LEFT JOIN` and test for null";
+                Err(inner.unsupported("a subquery in an expression", help))
+            }
             E::Rollup(_) | E::Cube(_) | E::GroupingSets(_) => self.unsupported(
                 "GROUP",
                 "`ROLLUP`, `CUBE` or `GROUPING SETS`",
@@ -188,10 +191,23 @@ impl<'b> Binder<'b> {
         Ok(value.args.iter().find(|part| value.kind == Kind::Row && part.is_nullable).unwrap_or(&value).clone())
     }
 
+    /// Refuses `NULL` among the operands of a comparison. PostgreSQL accepts it, but it is always a mistake.
+    fn check_no_null<'e>(&self, operands: impl IntoIterator<Item = &'e ast::Expr>) -> Result<()> {
+        if operands.into_iter().any(|it| matches!(it, ast::Expr::Value(literal) if literal.value == ast::Value::Null)) {
+            return Err(self
+                .at
+                .mistyped("a comparison with `NULL` is never true")
+                .help("write `IS NULL` or `IS NOT NULL`"));
+        }
+        Ok(())
+    }
+
     fn binary(&mut self, left: &ast::Expr, op: &BinaryOperator, right: &ast::Expr) -> Result<Expr> {
         use BinaryOperator as B;
+        let syntax = [left, right];
         let (left, right) = (self.any(left)?, self.any(right)?);
         if let Some(comparison) = comparison(op) {
+            self.check_no_null(syntax)?;
             return self.typed(compare(&left, comparison, &right));
         }
         let operands = [operator::scalar(&left), operator::scalar(&right)];
@@ -215,6 +231,9 @@ impl<'b> Binder<'b> {
             B::PGRegexNotIMatch => matches("i").map(not),
             B::Arrow => self.builtin("json_extract_path", &operands),
             B::LongArrow => self.builtin("json_extract_path_text", &operands),
+            B::HashArrow | B::HashLongArrow => {
+                Err(self.at.unsupported(&format!("the operator `{op}`"), "write each step, as in `doc->'a'->>'b'`"))
+            }
             _ => Err(self
                 .at
                 .unsupported(&format!("the operator `{op}`"), "compute it in one of the processor's `functions`")),

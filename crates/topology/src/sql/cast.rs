@@ -283,7 +283,7 @@ pub(super) fn stored(types: &Types<'_>, value: &Expr, field: &Storage) -> Typed 
 pub(super) fn owned(types: &Types<'_>, value: &Expr, field: &Storage) -> Typed {
     let value = stored(types, value, field)?;
     let is_text = value.kind == Kind::Text;
-    let value = if is_text { Expr::call("String::from({})", [value], Kind::Composite(Type::String)) } else { value };
+    let value = if is_text { value.owned(Kind::Composite(Type::String)) } else { value };
     Ok(if field.is_nullable() { value.optional() } else { value.required() })
 }
 

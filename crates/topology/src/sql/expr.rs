@@ -128,6 +128,8 @@ pub(super) enum Call {
     Difference,
     /// It is the argument in a type that holds all its values.
     Widening,
+    /// It is the argument as a `String`.
+    Owned,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,6 +205,11 @@ impl Expr {
     /// A call that returns an `Option`.
     pub(super) fn partial(template: impl Into<String>, args: impl Into<Vec<Self>>, kind: Kind) -> Self {
         Self::new(Op::Call(template.into(), Call::Partial), args.into(), kind, true)
+    }
+
+    /// This text as a `String`, for a place that cannot borrow it.
+    pub(super) fn owned(&self, kind: Kind) -> Self {
+        Self::strict(Op::Call(String::new(), Call::Owned), vec![self.clone()], kind)
     }
 
     pub(super) fn literal(literal: Literal, kind: Kind) -> Self {

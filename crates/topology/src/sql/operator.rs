@@ -13,7 +13,8 @@ const MAX_PRODUCT_SCALE: u32 = 24;
 
 /// `+`, `-`, `*`, `/` or `%`.
 pub(super) fn arithmetic(left: &Expr, sign: char, right: &Expr) -> Typed {
-    let refused = || format!("operator `{sign}` does not exist for {} and {}", left.kind, right.kind);
+    let hint = if sign == '+' && left.kind == Kind::Text { "; `||` concatenates strings" } else { "" };
+    let refused = || format!("operator `{sign}` does not exist for {} and {}{hint}", left.kind, right.kind);
     let is_time = |value: &Expr| value.kind.is_point_in_time() || matches!(value.kind, Kind::Time | Kind::Interval);
     if is_time(left) || is_time(right) {
         return time_arithmetic(left, sign, right)?.ok_or_else(refused);
@@ -141,9 +142,7 @@ pub(super) fn canonical(value: &Expr) -> Typed {
         Kind::Interval => canonical(&Expr::call("{}.seconds()", [value.clone()], Kind::Numeric(6))),
         Kind::Null => canonical(&cast(value, &Kind::Text)?),
         // The result outlives the expression, so it cannot borrow text that was computed.
-        Kind::Text if !value.is_read() => {
-            Ok(Expr::call("String::from({})", [value.clone()], Kind::Composite(Type::String)))
-        }
+        Kind::Text if !value.is_read() => Ok(value.owned(Kind::Composite(Type::String))),
         _ => ordered(value),
     }
 }

@@ -54,7 +54,7 @@ impl Query {
             let next = parser.peek_token();
             if next.token == Token::EOF { Ok(syntax) } else { parser.expected("the end of the query", next) }
         });
-        let syntax = parsed.map_err(|error| syntax_error(&error, &tokens))?;
+        let syntax = parsed.map_err(|error| syntax_error(&error, &tokens, bytes(parser.peek_token().span)))?;
         Ok(Self { syntax, tokens })
     }
 
@@ -320,12 +320,14 @@ fn without_table_arguments(tokens: &[(Token, Span)]) -> Vec<TokenWithSpan> {
     kept
 }
 
-fn syntax_error(error: &ParserError, tokens: &[(Token, Span)]) -> super::Error {
+/// `next` is the token at which the parser has stopped. It counts if the message names no place.
+fn syntax_error(error: &ParserError, tokens: &[(Token, Span)], next: Span) -> super::Error {
     let (ParserError::ParserError(message) | ParserError::TokenizerError(message)) = error else {
         return tokens[0].1.too_complex();
     };
     let (message, column) = message.rsplit_once(" at Line: 1, Column: ").unwrap_or((message, ""));
-    let position = tokens.iter().position(|(_, at)| column.parse() == Ok(at.start + 1)).unwrap_or(tokens.len() - 1);
+    let is_place = |at: &Span| column.parse().map_or(*at == next, |column: usize| column == at.start + 1);
+    let position = tokens.iter().position(|(_, at)| is_place(at)).unwrap_or(tokens.len() - 1);
     let message =
         message.replacen("Expected:", "expected", 1).replace("found: EOF", "found the end").replace("found:", "found");
     let error = tokens[position].1.syntax(format!("the query is not valid SQL: {message}"));

@@ -119,6 +119,8 @@ pub(super) struct Export {
     pub(super) is_nullable: bool,
     /// The aggregate functions of the same result, whose state must start empty together with this one's.
     pub(super) siblings: Vec<Expr>,
+    /// The name of the column that such a function computes.
+    pub(super) column: Option<String>,
     /// Whether it is a field of its own even if nothing reads it.
     pub(super) is_pinned: bool,
 }
@@ -148,7 +150,8 @@ impl Mapping {
 
 impl Export {
     pub(super) fn new(name: &str, value: Expr) -> Self {
-        Self { name: name.to_owned(), is_nullable: value.is_nullable, value, siblings: Vec::new(), is_pinned: false }
+        let (name, is_nullable) = (name.to_owned(), value.is_nullable);
+        Self { name, is_nullable, value, siblings: Vec::new(), column: None, is_pinned: false }
     }
 }
 

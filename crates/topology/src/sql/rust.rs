@@ -64,7 +64,7 @@ impl<'w> Writer<'w> {
             }
             Op::Copy => self.copy(&arguments[0])?,
             Op::Within(root) => self.within(*root, arguments)?,
-            Op::Call(template, _) if template == "String::from({})" => first()?.owned(),
+            Op::Call(_, Call::Owned) => first()?.owned(),
             Op::Call(template, call) => Code { is_optional: *call == Call::Partial, ..self.call(template, arguments)? },
             Op::Compare(comparison) => {
                 Code { is_atom: false, ..self.call(&format!("{{}} {} {{}}", comparison.in_rust()), arguments)? }

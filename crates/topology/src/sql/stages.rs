@@ -46,8 +46,8 @@ pub(crate) struct Stage {
 struct Emitted {
     stage: String,
     value: Type,
-    /// Whether the query itself has built them.
-    is_own: bool,
+    /// The step that has built them, and so names their type, unless they come from outside the query.
+    builder: Option<String>,
 }
 
 /// The state of writing one plan.
@@ -102,7 +102,7 @@ impl<'s> Stages<'s> {
     fn step(&mut self, id: StepId, last: StepId) -> Result<Emitted> {
         let step = &self.plan[id];
         if let Action::Input(value) = &step.action {
-            return Ok(Emitted { stage: step.name.clone(), value: value.clone(), is_own: false });
+            return Ok(Emitted { stage: step.name.clone(), value: value.clone(), builder: None });
         }
         let (input, variables) = (self.input(step).clone(), self.variables(step));
         let writer = Writer::new(self.types(), &variables);
@@ -168,18 +168,23 @@ impl<'s> Stages<'s> {
     /// Adds the stage of a step. `built` is the type of its values, if it builds them.
     fn add(&mut self, step: &Step, keys: Value, built: Option<Type>) -> Emitted {
         let input = self.input(step).clone();
-        let fields = matches!(step.action, Action::KeyBy(_))
-            .then(|| fields(self.types(), &input.value))
-            .filter(|_| input.is_own);
-        let described =
-            fields.into_iter().flatten().map(|it| format!("{}: {}", it.name, self.types().display(&it.storage.value)));
-        let name = name::of_step(&step.name, described.collect());
+        let name = match (&step.action, &input.builder) {
+            (Action::KeyBy(_), Some(builder)) => {
+                let fields = fields(self.types(), &input.value).into_iter();
+                let fields = fields.map(|it| format!("{}: {}", it.name, self.types().display(&it.storage.value)));
+                name::of_key_by(&step.name, builder, fields.collect())
+            }
+            _ => step.name.clone(),
+        };
         let mut all =
             Map::from_iter((!matches!(step.action, Action::Merge(_))).then(|| ("from".to_owned(), input.stage.into())));
         all.extend(if let Value::Object(keys) = keys { keys } else { Map::new() });
         let stage = name::joined(&self.environment.options.stage, &name);
         self.written.push(Stage { name, keys: all, at: step.at });
-        Emitted { stage, is_own: input.is_own || built.is_some(), value: built.unwrap_or(input.value) }
+        match built {
+            Some(value) => Emitted { stage, value, builder: Some(step.name.clone()) },
+            None => Emitted { stage, value: input.value, builder: input.builder },
+        }
     }
 
     /// The needed exports of a step, with their positions and their values.
@@ -247,7 +252,7 @@ impl<'s> Stages<'s> {
             }
         };
         let target = &self.environment.target;
-        !input.is_own
+        input.builder.is_none()
             && !target.drafts_value
             && copied == own
             && target.value.as_ref().is_none_or(|(value, _)| *value == input.value)

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use crate::check::check;
+use crate::compatibility::{Promise, against};
 use crate::diagnostic::Severity;
 use crate::internal::load::{Loaded, load};
 use crate::testing::{chapters, render};
@@ -109,6 +110,56 @@ fn a_renamed_query_keeps_the_names_of_its_state() {
     assert_eq!(origins(&format!("new: {{ was: old, {query} }}")), origins(&format!("old: {{ {query} }}")));
 }
 
+/// The notes and the help of the findings for an edit of a stage that is written to `totals`.
+fn edit(old: &str, new: &str) -> String {
+    let flow = |stage: &str| {
+        let name = stage.split(':').next().expect("a stage has a name");
+        with_stages(&format!("{stage}\nout: {{ from: {name}, sink: totals }}")).topology.expect("the flow is valid")
+    };
+    let findings = against(&flow(new), &flow(old), Promise::default(), &mut |file| file);
+    findings.into_iter().flat_map(|it| [Some(it.message), it.note, it.help]).flatten().collect::<Vec<_>>().join("\n")
+}
+
+#[test]
+fn the_alias_of_the_first_table_and_a_new_join_keep_an_average() {
+    let query = |from: &str| stage(&format!("SELECT avg(product) AS usual FROM {from} GROUP BY status"));
+    let joined = query("orders o JOIN customers c ON o.customer = c.key");
+    assert_eq!(edit(&joined, &query("orders x JOIN customers c ON x.customer = c.key")), "");
+    assert!(!edit(&query("orders"), &joined).contains("starts empty)\n    usual"));
+    let report =
+        edit(&joined, &joined.replace("product", "c.level").replace("avg(c.level)", "coalesce(avg(c.level), 0)"));
+    assert!(report.contains("usual_sum_") && report.contains("usual_count_"), "{report}");
+}
+
+#[test]
+fn groups_of_a_table_are_derived_again_although_their_column_is_nullable() {
+    let query = stage("SELECT sum(level) FROM customers WHERE region IS NOT NULL GROUP BY region");
+    let report = edit(&query, &query.replace("WHERE", "WHERE level > 0 AND"));
+    assert!(report.contains("derive (from the rows of `customers`)") && !report.contains("cannot"), "{report}");
+}
+
+#[test]
+fn was_is_advised_only_for_a_whole_query() {
+    let query = stage("SELECT count(*) FROM orders o JOIN customers c ON o.customer = c.key GROUP BY c.level");
+    let renamed = query.replace("q:", "r:");
+    let report = edit(&query, &renamed);
+    assert!(report.contains("`was: q` on stage `r`") && !report.contains("`was: q-"), "{report}");
+    assert_eq!(edit(&query, &renamed.replace("  sql:", "  was: q\n  sql:")), "");
+    let report =
+        edit(&query, &query.replace(" c ON o.customer = c.key GROUP BY c.", " d ON o.customer = d.key GROUP BY d."));
+    assert!(report.contains("topology migrate") && !report.contains("`was"), "{report}");
+}
+
+#[test]
+fn a_repartition_topic_is_replaced_when_its_type_gets_another_name() {
+    let topics = |alias: &str| {
+        let query = format!("SELECT n FROM (SELECT product, count(*) AS n FROM orders GROUP BY 1) {alias} GROUP BY n");
+        let stages = lowered(&stage(&query));
+        stages.lines().find(|line| line.starts_with("q-key-")).expect("it is grouped again").to_owned()
+    };
+    assert_ne!(topics("one"), topics("other"));
+}
+
 #[test]
 fn queries_and_other_stages_read_each_other() {
     let stages = "\
@@ -136,7 +187,11 @@ fn rows_never_share_a_key_in_silence() {
     for (stages, expected) in [
         (
             "q: { sql: 'SELECT level AS a, level AS b, count(*) FROM customers GROUP BY level, region' }\nout: { from: q, sink: seats }",
-            "no field for `region`",
+            "lacks `region`",
+        ),
+        (
+            "q: { sql: 'SELECT level AS key, count(*) FROM customers GROUP BY level, region' }\nout: { from: q, sink: totals }",
+            "lacks `region`",
         ),
         (
             "q: { sql: 'SELECT id AS a, 0.5 * id AS b, id FROM orders' }\nout: { from: q, sink: seats }",
@@ -164,8 +219,10 @@ fn errors_point_into_the_query() {
         "SELECT prodcut FROM orders",
         "SELECT key FROM orders o JOIN customers c ON o.customer = c.key",
         "SELECT id, FROM orders WHERE",
+        "SELECT id FROM orders o LEFT JION customers c ON o.customer = c.key",
         "SELECT id + customer AS n FROM orders",
         "SELECT id FROM orders WHERE status = 'PAYED'",
+        "SELECT id FROM orders WHERE customer = NULL",
         "SELECT id, count(*) FROM orders GROUP BY customer",
         "SELECT o.id FROM orders o JOIN payments p ON p.order_id = o.id",
         "SELECT o.id FROM orders o JOIN customers c ON c.region = o.customer",

@@ -68,7 +68,8 @@ pub(super) fn expand<'t>(
     let entries =
         written.iter().zip(stages).map(|((name, keys), it)| (name.clone(), keys.clone().into(), place(it.at).span));
     let tree = Tree::of_entries(field.location().file, entries);
-    let query = Query { stage: name.to_owned(), location: text.inline.location, stages: written };
+    let file = text.file.as_ref().map(|(file, _)| *file);
+    let query = Query { stage: name.to_owned(), location: text.inline.location, file, stages: written };
     Some(Expansion { tree, lowered: Some(query) })
 }
 

@@ -11,7 +11,7 @@ use crate::sql::operator::not;
 use crate::sql::parse::{argument, folded, last_part, span};
 
 /// The functions of other systems, each with what to write instead.
-const FOREIGN: [(&[&str], &str); 16] = [
+const FOREIGN: [(&[&str], &str); 18] = [
     (
         &["now", "current_timestamp", "current_date", "current_time", "localtimestamp", "proctime", "random", "uuid"],
         "a result must follow from the input; for the time, write `event_time`",
@@ -30,6 +30,11 @@ const FOREIGN: [(&[&str], &str); 16] = [
     (&["year", "month", "day", "hour", "minute", "second"], "write `EXTRACT(HOUR FROM time)`, or the like"),
     (&["latest_by_offset", "earliest_by_offset", "last", "first"], "write `last_value` or `first_value`"),
     (&["collect_list", "collect_set", "collect", "listagg", "group_concat"], "write `array_agg` or `string_agg`"),
+    (&["approx_count_distinct", "count_distinct"], "write `count(DISTINCT value)`"),
+    (
+        &["median", "percentile", "percentile_cont", "percentile_disc", "approx_percentile", "mode"],
+        "pass `array_agg(value)` to one of the processor's `functions`",
+    ),
     (&["explode", "unnest"], "write `FROM t CROSS JOIN UNNEST(t.list) AS u(item)`"),
     (&["row", "struct", "named_struct"], "a query cannot build a nested record; build it in a `map` after the query"),
     (&["mask", "mask_left", "mask_right"], "write `regexp_replace(text, '.', '*', 'g')`, or `md5`"),
@@ -50,6 +55,9 @@ impl Binder<'_> {
             // The parser takes a name such as `user` for a function without parentheses.
             FunctionArguments::None => {
                 return self.path(std::slice::from_ref(ident)).map_err(|_| self.unknown_function(&name, at));
+            }
+            _ if FOREIGN.iter().any(|(names, _)| names.contains(&name.as_str())) => {
+                return Err(self.unknown_function(&name, at));
             }
             _ => {
                 return Err(self

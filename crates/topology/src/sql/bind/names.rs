@@ -101,6 +101,9 @@ impl Binder<'_> {
 
     pub(super) fn element(&self, collection: &Expr, subscript: &Expr) -> Result<Expr> {
         let (item, subscript) = match &collection.kind {
+            Kind::Composite(Type::Vec(_)) if subscript.as_integer().is_some_and(|position| position < 1) => {
+                return Err(self.at.mistyped("an array has no such item").help("the first item is `[1]`"));
+            }
             Kind::Composite(Type::Vec(item)) if subscript.kind.is_integer() => {
                 (item, self.typed(cast(subscript, &Kind::BigInt))?)
             }
@@ -140,9 +143,6 @@ fn one_of(columns: &[&Column], name: &Ident, table: Option<&str>) -> Result<Expr
                 "event_time" => {
                     error.note("Only a stream has this column, because the rows of a table have no single time.")
                 }
-                _ if name.quote_style == Some('"') => {
-                    error.note("Double quotes enclose a name. Text has single quotes.")
-                }
                 _ => error,
             })
         }
@@ -153,8 +153,12 @@ fn unknown<'n>(message: String, name: &Ident, known: impl Iterator<Item = &'n st
     const SHOWN: usize = 12;
     let known = known.filter(|name| !name.is_empty());
     let listed = || known.clone().take(SHOWN).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
-    span(name).unknown(message).help(match nearest(&folded(name), known.clone()) {
+    let help = match nearest(&folded(name), known.clone()) {
         Some(near) => format!("did you mean `{near}`?"),
         None => format!("write one of {}{}", listed(), if known.clone().count() > SHOWN { ", ..." } else { "" }),
+    };
+    span(name).unknown(message).help(match name.quote_style {
+        Some('"') => format!("a string has single quotes, as in `'{}'`; for a column, {help}", name.value),
+        _ => help,
     })
 }

@@ -129,6 +129,9 @@ pub(in crate::sql) fn window(
     let length = |interval| length(interval).map_err(|error| at.mistyped(error));
     let regular = |size, every, offset: &[Expr]| {
         let (size, every) = (length(size)?, length(every)?);
+        if every > size {
+            return Err(at.mistyped("the slide is longer than the windows").help("write the slide before the size"));
+        }
         let offset =
             offset.iter().map(|offset| micros(offset).map_err(|error| at.mistyped(error))).sum::<Result<i64>>()?;
         Ok(Window::Regular { size, every, offset: offset.rem_euclid(every) })
@@ -164,6 +167,9 @@ pub(in crate::sql) fn window_columns(window: Window, time: &Expr) -> [(&'static 
 fn micros(interval: &Expr) -> std::result::Result<i64, String> {
     match cast(interval, &Kind::Interval).ok().as_ref().and_then(Expr::as_literal) {
         Some(Literal::Interval { months: 0, micros }) if micros % 1000 == 0 => Ok(*micros),
+        Some(Literal::Interval { months: 1.., .. }) => {
+            Err("months have different lengths; group by `date_trunc('month', event_time)` instead".to_owned())
+        }
         _ => Err("expected a literal interval of days, hours, minutes, seconds or milliseconds".to_owned()),
     }
 }

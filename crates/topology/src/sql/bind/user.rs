@@ -53,7 +53,7 @@ impl Binder<'_> {
             (true, false) => self.typed(owned(self.types(), argument, &storage))?,
             (false, true) if is_text => value,
             (false, true) => Expr::call("(&{})", [value], raw()),
-            (false, false) if is_text => Expr::call("String::from({})", [value], raw()),
+            (false, false) if is_text => value.owned(raw()),
             (false, false) => value,
         })
     }

@@ -124,7 +124,8 @@ impl Lowering<'_> {
         for (name, part) in input.key.iter().filter(|_| has_fields) {
             let Some(position) = input.key_position(part) else { continue };
             let stored = cast(&parts[position].1, &part.kind).unwrap_or_else(|_| parts[position].1.clone());
-            let value = self.plan.export(step, name, &if part.is_nullable { stored } else { stored.required() });
+            let stored = if part.is_nullable { stored } else { stored.required() };
+            let value = self.plan.push(step, Export { is_nullable: part.is_nullable, ..Export::new(name, stored) });
             result.facts.push((value.clone(), Fact::Key(position)));
             result.facts.extend(input.is_never_null(part).then(|| (value.clone(), Fact::NotNull)));
             result.key.push((name.clone(), value));
@@ -163,7 +164,8 @@ impl Lowering<'_> {
             && matches!(&call.op, Op::Aggregate(it) if it.function.needs_a_record() && it.limit.is_none())
             && named(members.iter(), name, |field| &field.name).iter().any(|field| field.storage.is_nullable());
         let is_nullable = call.is_nullable || may_be_empty;
-        self.plan.push(step, Export { is_nullable, siblings, ..Export::new(name, call.clone()) })
+        let column = (column.role == Role::Named).then(|| column.name.clone());
+        self.plan.push(step, Export { is_nullable, siblings, column, ..Export::new(name, call.clone()) })
     }
 
     fn ungrouped(&self, value: &Expr, at: Span) -> crate::sql::Error {

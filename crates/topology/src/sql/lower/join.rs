@@ -171,10 +171,15 @@ impl Lowering<'_> {
             (true, _) => value.within(Root::OptionalSide(side), guard.clone().filter(|_| side == Side::Right)),
         };
         let mut result = Relation { open_windows: join.sides[0].open_windows, ..Relation::new(step, mode) };
+        let first = join.sides[usize::from(join.is_swapped)].columns.iter().find_map(|column| column.table.as_deref());
         for side in if join.is_swapped { [Side::Right, Side::Left] } else { SIDES } {
             let relation = &join.sides[side as usize];
             for column in &relation.columns {
-                let name = format!("{}_{}", column.table.as_deref().unwrap_or(side.name()), column.name);
+                // The columns of the first table keep their names, so that neither its alias nor a new join affects state.
+                let name = match column.table.as_deref() {
+                    table if table == first && !column.name.is_empty() => column.name.clone(),
+                    table => format!("{}_{}", table.unwrap_or(side.name()), column.name),
+                };
                 let value = self.plan.export(step, &name, &within(&column.value, side));
                 result.facts.extend(
                     (!is_optional[side as usize] && relation.is_never_null(&column.value))

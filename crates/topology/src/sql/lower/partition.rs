@@ -90,8 +90,9 @@ impl Lowering<'_> {
             Some(number) => Expr::call("sql::canonical({})", [number], Kind::Double),
             None => part.clone(),
         };
+        let present = |part: &Expr| if relation.is_never_null(part) { part.required() } else { part.clone() };
         let named: Vec<(String, Expr)> =
-            relation.key.iter().map(|(name, part)| (name.clone(), canonical(part))).collect();
+            relation.key.iter().map(|(name, part)| (name.clone(), canonical(&present(part)))).collect();
         self.key_by(relation, natural_key(&named), named.into_iter().map(|(_, part)| part).collect(), block);
         relation.facts.extend(parts.into_iter().enumerate().map(|(position, part)| (part, Fact::Key(position))));
         Ok(())

@@ -55,10 +55,17 @@ impl Lowering<'_> {
         let lost = own_key.iter().find(|(_, part)| relation.key.iter().all(|(_, new)| !has(new, part)));
         let is_grouped = matches!(relation.mode, Mode::Groups { .. })
             && relation.key.iter().all(|(_, it)| follows_key(&relation, it));
-        if let Some((name, _)) = lost.filter(|_| is_grouped && selected.is_none()) {
+        let is_unused = |part: &Expr| {
+            let is_part = |it: &Expr| {
+                it == part || relation.key_position(it).is_some_and(|it| relation.key_position(part) == Some(it))
+            };
+            relation.key.iter().all(|(_, new)| new.find(&is_part).is_none())
+        };
+        let unused = own_key.iter().find(|(_, part)| is_unused(part));
+        if let Some((name, _)) = unused.filter(|_| is_grouped && (selected.is_none() || target.stores_rows)) {
             return Err(at
-                .unfit(format!("the key of the sink has no field for `{name}`, so groups would overwrite each other"))
-                .help("add that field to the key, or remove the column from `GROUP BY`"));
+                .unfit(format!("the key of the result lacks `{name}`, so groups would overwrite each other"))
+                .help(format!("add it to the key, or remove it from `GROUP BY` and select `any_value({name})`")));
         }
         relation = self.rekeyed(relation, lost.is_none(), &block.at(at))?;
         if let Mode::Rows { is_unique } = &mut relation.mode {
@@ -142,9 +149,7 @@ impl Lowering<'_> {
                 return Err(at
                     .unfit(format!("{what} of the result can be null"))
                     .note("Nulls form a group of their own, which needs a key.")
-                    .help(format!(
-                        "add `WHERE {column} IS NOT NULL`, use `coalesce`, or select another value `AS key`"
-                    )));
+                    .help(format!("add `WHERE {column} IS NOT NULL`, or select `coalesce({column}, ...) AS {name}`")));
             }
             let converted = assigned(&value, &target.kind)
                 .map_err(|error| at.unfit(format!("{what} does not fit its sink: {error}")).help(help))?;

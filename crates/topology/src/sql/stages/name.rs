@@ -14,15 +14,11 @@ pub(super) fn short_digest<'t>(texts: impl IntoIterator<Item = &'t str>) -> Stri
     digest(texts)[..DIGEST_LENGTH].to_owned()
 }
 
-/// The name of a step. That of a `key_by` depends on the `fields` that the query has chosen for its records, because a
-/// repartition topic cannot change its type.
-pub(super) fn of_step(step: &str, mut fields: Vec<String>) -> String {
+/// The name of a `key_by` whose records the step `builder` has built. A repartition topic cannot change its type, so the
+/// name depends on that step, which names the type, and on the fields.
+pub(super) fn of_key_by(step: &str, builder: &str, mut fields: Vec<String>) -> String {
     fields.sort();
-    if fields.is_empty() {
-        step.to_owned()
-    } else {
-        format!("{step}-{}", short_digest(fields.iter().map(String::as_str)))
-    }
+    format!("{step}-{}", short_digest(fields.iter().map(String::as_str).chain([builder])))
 }
 
 /// The name of a `key_by` without the digest of its fields, on which the type of its key must not depend.

@@ -6,21 +6,18 @@ use serde_json::{Map, Value, json};
 
 use super::record::{checked, record_of};
 use super::{Stages, name};
-use crate::internal::ir::{Function, JoinKind};
+use crate::case::snake_case;
+use crate::internal::ir::{Function, JoinKind, format_duration};
 use crate::internal::typing::Type;
 use crate::sql::cast::stored;
 use crate::sql::error::{Result, Span};
 use crate::sql::expr::{Expr, Op, Root, Side, StepId, Variable, Window};
 use crate::sql::kind::Storage;
-use crate::sql::plan::Action;
+use crate::sql::plan::{Action, Export};
 use crate::sql::rust::Writer;
 
-/// A duration in the largest unit that divides it.
 pub(super) fn duration(length: Duration) -> String {
-    let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1000)];
-    let millis = length.as_millis();
-    let (unit, size) = units.into_iter().find(|(_, size)| millis.is_multiple_of(*size)).unwrap_or(("ms", 1));
-    if millis == 0 { "0s".to_owned() } else { format!("{}{unit}", millis / size) }
+    if length.as_millis() == 0 { "0s".to_owned() } else { format_duration(length) }
 }
 
 /// Adds a key to a mapping, if there is a duration for it.
@@ -73,12 +70,13 @@ impl Stages<'_> {
                 _ => self.assigned(&field, &shared)?,
             };
             if let (Op::Aggregate(call), true) = (&field.value.op, field.name.is_empty()) {
-                let siblings = self.plan[id].exports[position].siblings.iter();
-                let siblings = siblings.map(|it| self.function(&self.resolved(it), writer, field.at));
+                let Export { siblings, column, .. } = &self.plan[id].exports[position];
+                let siblings = siblings.iter().map(|it| self.function(&self.resolved(it), writer, field.at));
                 let mut texts = siblings.collect::<Result<Vec<String>>>()?;
                 texts.sort();
                 let digest = name::short_digest([&code].into_iter().chain(&texts).map(String::as_str));
-                field.name = format!("{}_{digest}", call.function.name());
+                let column = column.as_ref().map(|name| snake_case(name).replace("r#", "") + "_").unwrap_or_default();
+                field.name = format!("{column}{}_{digest}", call.function.name());
             }
             written.insert(field.name.clone(), self.typed(code, &field, &shared));
             fields.push(field);
