@@ -43,8 +43,10 @@ impl Topics {
     }
 
     pub(super) fn partitions(&self, topic: &'static str) -> i32 {
-        let used = self.committed.keys().chain(self.uncommitted.keys()).filter(|(of, _)| *of == topic);
-        used.map(|(_, partition)| partition + 1).chain(self.counts.get(topic).copied()).max().unwrap_or(1)
+        let all = (topic, 0)..=(topic, i32::MAX);
+        let committed = self.committed.range(all.clone()).next_back().map(|((_, last), _)| last + 1);
+        let uncommitted = self.uncommitted.range(all).next_back().map(|((_, last), _)| last + 1);
+        committed.max(uncommitted).max(self.counts.get(topic).copied()).unwrap_or(1)
     }
 
     pub(super) fn end_offsets(&self, topic: &'static str) -> Vec<Option<i64>> {

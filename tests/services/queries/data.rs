@@ -47,7 +47,7 @@ impl History {
             given.push(json!({ "in": topic, "key": key, "at": format!("{time}ms"), "value": value }));
             given.extend((rng.u8(0..25) == 0).then(|| json!("crash")));
         }
-        given.push(json!({ "wait": "1h" }));
+        given.push(json!({ "wait": "80s" }));
         Self { given }
     }
 

@@ -3,8 +3,8 @@
 use serde_json::{Map, Value};
 
 use crate::check::check;
-use crate::compatibility::{Promise, against};
 use crate::diagnostic::Severity;
+use crate::internal::compatibility::{Promise, against};
 use crate::internal::load::{Loaded, load};
 use crate::testing::{chapters, render};
 use crate::yaml::Document;
@@ -125,9 +125,9 @@ fn the_alias_of_the_first_table_and_a_new_join_keep_an_average() {
     let query = |from: &str| stage(&format!("SELECT avg(product) AS usual FROM {from} GROUP BY status"));
     let joined = query("orders o JOIN customers c ON o.customer = c.key");
     assert_eq!(edit(&joined, &query("orders x JOIN customers c ON x.customer = c.key")), "");
-    assert!(!edit(&query("orders"), &joined).contains("starts empty)\n    usual"));
-    let report =
-        edit(&joined, &joined.replace("product", "c.level").replace("avg(c.level)", "coalesce(avg(c.level), 0)"));
+    let report = edit(&query("orders"), &joined);
+    assert!(report.contains("no longer reads its topic") && !report.contains("starts empty)\n"), "{report}");
+    let report = edit(&joined, &joined.replace("avg(product)", "avg(id)"));
     assert!(report.contains("usual_sum_") && report.contains("usual_count_"), "{report}");
 }
 
