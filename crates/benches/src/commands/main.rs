@@ -4,6 +4,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod lint;
+mod queries;
 mod keystroke;
 mod against;
 mod up;
@@ -16,6 +17,7 @@ fn main() {
     for job in std::env::args().skip(1) {
         match job.as_str() {
             "manifest" => lint::run(),
+            "queries" => queries::run(),
             "lsp" => lint::run_lsp(),
             "against" => against::run(),
             "shop" => up::run(),

@@ -4,7 +4,7 @@
 
 /// Each benchmark with its jobs and options, in the order of a complete run.
 const BENCHMARKS: [(&str, &[&str]); 12] = [
-    ("lint", &["manifest", "lsp", "plan"]),
+    ("lint", &["manifest", "queries", "lsp", "plan"]),
     ("codec", &[]),
     ("broker", &["embedded", "kafka"]),
     ("services", SERVICES),
