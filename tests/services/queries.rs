@@ -29,16 +29,20 @@ const QUERIES_PER_PROCESSOR: usize = 12;
 type Results = BTreeMap<String, BTreeMap<String, Value>>;
 
 pub(crate) fn results_equal_those_of_postgresql() {
-    compare("services-queries", 1, grammar::TEMPLATES.len());
+    compare("services-queries", seed_or(1), grammar::TEMPLATES.len());
 }
 
 pub(crate) fn a_thousand_results_equal_those_of_postgresql() {
-    (2..12).for_each(|seed| compare("services-many-queries", seed, 100));
+    let first = seed_or(2);
+    (first..=first.max(11)).for_each(|seed| compare("services-many-queries", seed, 100));
+}
+
+fn seed_or(default: u64) -> u64 {
+    std::env::var("TOPOLOGY_TEST_SEED").map_or(default, |seed| seed.parse().expect("the seed is a number"))
 }
 
 /// Tests `count` queries in one project.
 fn compare(name: &str, seed: u64, count: usize) {
-    let seed = std::env::var("TOPOLOGY_TEST_SEED").map_or(seed, |seed| seed.parse().expect("the seed is a number"));
     let (mut rng, postgres) = (Rng::with_seed(seed), Postgres::start());
     let queries: Vec<Query> =
         grammar::TEMPLATES.iter().cycle().take(count).map(|it| Query::new(it, &mut rng)).collect();

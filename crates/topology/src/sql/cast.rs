@@ -60,7 +60,7 @@ pub(super) fn cast_with(value: &Expr, to: &Kind, on_failure: OnFailure) -> Typed
         (Kind::Numeric(_), Kind::Double) if value.op == Op::Quotient => {
             Expr::call("sql::ratio({}, {})", value.args.clone(), Kind::Double)
         }
-        (Kind::Numeric(_), _) if value.op == Op::Quotient && value.kind != Kind::Numeric(0) && to.is_integer() => {
+        (Kind::Numeric(_), _) if value.op == Op::Quotient && to.is_integer() => {
             return cast_with(&rounded(value, 0), to, on_failure);
         }
         (Kind::Numeric(from), Kind::Numeric(scale)) if scale < from => rounded(value, *scale),
@@ -108,10 +108,10 @@ pub(super) fn advice(from: &Kind, to: &Kind) -> &'static str {
     }
 }
 
-/// A decimal with this scale. A quotient is rounded only once.
+/// A decimal with this scale. A quotient is rounded straight to it, and is then a number like any other.
 pub(super) fn rounded(value: &Expr, scale: u32) -> Expr {
     if value.op == Op::Quotient {
-        return Expr::strict(Op::Quotient, value.args.clone(), Kind::Numeric(scale));
+        return Expr::call(format!("sql::quotient({{}}, {{}}, {scale})"), value.args.clone(), Kind::Numeric(scale));
     }
     Expr::call(format!("sql::round({{}}, {scale})"), [value.clone()], Kind::Numeric(scale))
 }
@@ -195,7 +195,7 @@ fn parse_interval(text: &str) -> Option<Literal> {
     Some(Literal::Interval { months: i16::try_from(months).ok()?.into(), micros })
 }
 
-/// Casts values to one type. A text literal takes the type of the others.
+/// Casts values to one type. A string literal takes the type of the others.
 pub(super) fn unified(values: &[Expr]) -> Result<Vec<Expr>, String> {
     let mut kind = Kind::Null;
     for value in values.iter().filter(|value| value.as_text().is_none()) {

@@ -59,7 +59,7 @@ pub(super) enum Op {
     /// Pairs of a condition and a result, and then the result if none holds.
     Case,
     Coalesce,
-    /// The division of decimals, which is rounded to the scale of its type.
+    /// A division of decimals whose scale the query has not chosen. It is rounded to that of its type.
     Quotient,
     /// A function of the `aggregate` stage.
     Aggregate(Aggregate),

@@ -182,6 +182,18 @@ fn the_fields_of_a_key_are_matched_by_name() {
 }
 
 #[test]
+fn a_rounded_quotient_stays_rounded() {
+    for value in [
+        "round(round(price / 3, 2), 1)",
+        "CAST(round(price / 3, 2) AS double precision)",
+        "CAST(round(price / 3, 2) AS integer)",
+    ] {
+        let stages = lowered(&stage(&format!("SELECT {value} AS n FROM orders")));
+        assert!(stages.contains("sql::quotient(sql::numeric(price?), sql::numeric(3_i32), 2)"), "{stages}");
+    }
+}
+
+#[test]
 fn rows_never_share_a_key_in_silence() {
     let message = |stages: &str| with_stages(stages).diagnostics.into_iter().map(|it| it.message).collect::<String>();
     for (stages, expected) in [
