@@ -189,7 +189,7 @@ fn a_rounded_quotient_stays_rounded() {
         "CAST(round(price / 3, 2) AS integer)",
     ] {
         let stages = lowered(&stage(&format!("SELECT {value} AS n FROM orders")));
-        assert!(stages.contains("sql::quotient(sql::numeric(price?), sql::numeric(3_i32), 2)"), "{stages}");
+        assert!(stages.contains("sql::quotient(sql::numeric(price?), sql::dec!(3), 2)"), "{stages}");
     }
 }
 
