@@ -101,9 +101,7 @@ pub(crate) fn an_edited_flow_stays_correct_or_is_refused_until_a_replay() {
     let log = fleet.stop();
     assert!(log.contains("has no identity and cannot be checked") && log.contains("`topology replay ledger`"), "{log}");
     assert!(log.contains("adopting the state") && !log.contains("stopped standby replicas"), "{log}");
-    // A restore that learns the order of the functions only after their values has warned of those, and starts again.
-    let count = |message: &str| log.matches(message).count();
-    assert!(count("cannot read the values of another schema") <= count("restoring the state again"), "{log}");
+    assert!(!log.contains("cannot read the values of another schema"), "{log}");
 
     for (file, before, after, cause) in [
         ("topology.yaml", "event > settings", "event < settings", "stage `large` or its input has changed"),
