@@ -37,7 +37,7 @@ pub(super) fn run() {
     }
 }
 
-/// Each query writes a topic of its own.
+/// Each query has a separate output topic.
 fn manifest(processors: usize) -> Value {
     let mut topics = json!({
         "orders": { "key": "string", "value": "order" },

@@ -206,7 +206,7 @@ pub struct Query {
     pub stage: String,
     /// The text of the query in the manifest, or the path of its file.
     pub location: Location,
-    /// The file that has its text, unless the manifest does.
+    /// Its `.sql` file; `None` for an inline query.
     pub file: Option<crate::source::FileId>,
     /// The names of its stages, each with the keys that a manifest would give it.
     pub stages: Vec<(String, serde_json::Map<String, serde_json::Value>)>,
