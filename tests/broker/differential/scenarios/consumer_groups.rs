@@ -20,6 +20,16 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("share groups: invalid heartbeats", share_invalid_heartbeats),
 ];
 
+/// Like [`group`], but the coordinator also knows the topics that were created so far.
+///
+/// A broker of Apache Kafka tells its coordinator of a topic after it tells clients. It applies one change of the
+/// metadata at a time, so the coordinator knows a topic once the broker reports a later one.
+pub(crate) fn consumer_group(client: &mut RecordingClient, name: &str) -> (GroupId, i32) {
+    let (group, broker) = group(client, name);
+    client.create(&format!("before-{name}"), &[&[broker]], &[]);
+    (group, broker)
+}
+
 /// The first heartbeat of a member, with which it joins.
 pub(crate) fn join(client: &RecordingClient, group: &GroupId, member: &str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
@@ -59,7 +69,7 @@ fn share(client: &RecordingClient, group: &GroupId, member: &str, epoch: i32) ->
 
 fn join_and_leave(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     for version in [0, 1] {
         let request = join(client, &group, "one");
         client.request_sorted(broker, version, &request, in_order);
@@ -75,7 +85,7 @@ fn join_and_leave(client: &mut RecordingClient) {
 
 fn invalid_heartbeats(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let valid = join(client, &group, "one");
     let requests = [
         valid.clone().with_group_id(GroupId(text(""))),
@@ -107,7 +117,7 @@ fn invalid_heartbeats(client: &mut RecordingClient) {
 
 fn fenced(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let request = join(client, &group, "one");
     let joined = client.request_sorted(broker, 1, &request, in_order);
     for epoch in [joined.member_epoch + 1, joined.member_epoch, joined.member_epoch - 1] {
@@ -119,7 +129,7 @@ fn fenced(client: &mut RecordingClient) {
 
 fn static_member(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let instance = Some(text("i"));
     let request = join(client, &group, "one").with_instance_id(instance.clone());
     client.request_sorted(broker, 1, &request, in_order);
@@ -136,7 +146,7 @@ fn static_member(client: &mut RecordingClient) {
 
 fn described(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
     client.request(broker, 1, &request);
     let joined = join(client, &group, "one").with_rack_id(Some(text("az-1"))).with_instance_id(Some(text("i")));
@@ -157,7 +167,7 @@ fn described(client: &mut RecordingClient) {
 
 fn on_a_classic_group(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     join_alone(client, broker, &group, &[]);
     let described = vec![group.clone()];
     client.request(broker, 1, &ConsumerGroupDescribeRequest::default().with_group_ids(described.clone()));
@@ -168,7 +178,7 @@ fn on_a_classic_group(client: &mut RecordingClient) {
 
 fn share_join_and_leave(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let described = ShareGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
     client.request(broker, 1, &described);
     let request = share(client, &group, "one", 0);
@@ -183,7 +193,7 @@ fn share_join_and_leave(client: &mut RecordingClient) {
 
 fn share_invalid_heartbeats(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let valid = share(client, &group, "one", 0);
     let requests = [
         valid.clone().with_group_id(GroupId(text(""))),

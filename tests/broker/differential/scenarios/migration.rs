@@ -6,8 +6,8 @@ use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, DescribeGroupsRequest, GroupId, ListGroupsRequest,
 };
 
-use super::consumer_groups::{in_order, join as join_new, keep_alive};
-use super::groups::{Member, group, heartbeat, join, leave, member, subscription, sync};
+use super::consumer_groups::{consumer_group, in_order, join as join_new, keep_alive};
+use super::groups::{Member, heartbeat, join, leave, member, subscription, sync};
 use super::offsets::{commit, delete, partition};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
@@ -97,7 +97,7 @@ fn record_group(client: &mut RecordingClient, broker: i32, group: &GroupId) {
 
 fn upgrade_and_downgrade(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let metadata = subscribed(client);
     let mut old = join_alone(client, broker, &group, &metadata);
     let joined = client.request_sorted(broker, 1, &join_new(client, &group, "new"), in_order);
@@ -130,7 +130,7 @@ fn rejoin_as_leader(client: &mut RecordingClient, broker: i32, member: &mut Memb
 
 fn classic_joins(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let new = client.unrecorded(broker, 1, &join_new(client, &group, "new"));
     let mut request = join(&group, "");
     request.protocols[0].metadata = subscribed(client);
@@ -151,7 +151,7 @@ fn classic_joins(client: &mut RecordingClient) {
 
 fn invalid_classic_requests(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     client.unrecorded(broker, 1, &join_new(client, &group, "new"));
     let mut valid = join(&group, "somebody");
     valid.protocols[0].metadata = subscribed(client);
@@ -192,12 +192,12 @@ fn stays_classic(client: &mut RecordingClient) {
     let mut short = subscribed(client).to_vec();
     short[1] = 1;
     for (name, metadata) in [("malformed", Bytes::from_static(b"x")), ("short", short.into())] {
-        let (group, broker) = group(client, name);
+        let (group, broker) = consumer_group(client, name);
         let member = join_alone(client, broker, &group, &metadata);
         client.request(broker, 1, &join_new(client, &group, "new"));
         client.request(broker, 4, &heartbeat(&member));
     }
-    let (group, broker) = group(client, "custom");
+    let (group, broker) = consumer_group(client, "custom");
     let metadata = subscribed(client);
     let mut request = join(&group, "");
     request.protocols[0].metadata = metadata;
@@ -215,7 +215,7 @@ fn stays_classic(client: &mut RecordingClient) {
 
 fn empty_group_converts(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let joined = client.unrecorded(broker, 1, &join_new(client, &group, "new"));
     assert_eq!(joined.error_code, 0);
     client.unrecorded(broker, 1, &keep_alive(&group, "new", -1));
@@ -227,7 +227,7 @@ fn empty_group_converts(client: &mut RecordingClient) {
 
 fn static_member(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 1]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     let instance = Some(text("i"));
     let new = join_new(client, &group, "new").with_instance_id(instance.clone());
     // A busy Kafka admits the member before it has an assignment, and would start the classic group at generation 0.
@@ -248,7 +248,7 @@ fn static_member(client: &mut RecordingClient) {
 fn short_subscription(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     client.create("old", &[&[1, 2]], &[]);
-    let (group, broker) = group(client, "group");
+    let (group, broker) = consumer_group(client, "group");
     // A subscription of version 1, without the owned partitions that this version added.
     let mut short = subscribed(client).to_vec();
     short[1] = 1;
