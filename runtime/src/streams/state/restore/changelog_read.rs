@@ -99,6 +99,10 @@ impl ChangelogRead {
             if let Search::Running(offset) = self.search
                 && self.next >= self.end
             {
+                // The restore starts again in that case, so the values are not yet known to be unreadable.
+                if state.is_misread(self.topic) {
+                    return Ok(records);
+                }
                 state.end_schema_search(self.topic);
                 self.rewind(source, offset, partition_state).await;
             } else if let Search::Identity(offset) = self.search
