@@ -6,11 +6,13 @@
 use std::collections::VecDeque;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWriteExt, BufReader};
 use tokio::process::Command;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use crate::Error;
 use crate::proc::group::Group;
@@ -19,6 +21,8 @@ use crate::supervisor::describe_exit;
 
 /// How many trailing output lines an [`Outcome`] retains.
 const RETAINED_LINES: usize = 30;
+/// How long an empty pipe may stay open after the helper has exited.
+const EOF_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A builder for a helper process.
 pub struct Helper {
@@ -130,10 +134,11 @@ impl Helper {
             })
         });
         let (sender, mut receiver) = mpsc::channel(256);
-        let readers = [
-            child.stdout.take().map(|pipe| tokio::spawn(read_lines(pipe, Stream::Out, sender.clone()))),
-            child.stderr.take().map(|pipe| tokio::spawn(read_lines(pipe, Stream::Error, sender))),
-        ];
+        let (running, exit) = watch::channel(());
+        if let Some((output, errors)) = child.stdout.take().zip(child.stderr.take()) {
+            tokio::spawn(read_lines(output, Stream::Out, sender.clone(), exit.clone()));
+            tokio::spawn(read_lines(errors, Stream::Error, sender, exit));
+        }
         let mut lines = VecDeque::with_capacity(RETAINED_LINES);
         let mut keep = |stream, line: String| {
             on_line(stream, &line);
@@ -151,14 +156,12 @@ impl Helper {
                 status = child.wait() => break status.map_err(spawn_error)?,
             }
         };
-        let drained = async {
-            while let Some((stream, line)) = receiver.recv().await {
-                keep(stream, line);
-            }
-        };
-        drop(tokio::time::timeout(std::time::Duration::from_millis(500), drained).await);
-        for task in readers.into_iter().flatten().chain(writer) {
-            task.abort();
+        drop(running);
+        while let Some((stream, line)) = receiver.recv().await {
+            keep(stream, line);
+        }
+        if let Some(writer) = writer {
+            writer.abort();
         }
         if let Some(group) = group {
             group.finish();
@@ -168,10 +171,26 @@ impl Helper {
 }
 
 /// Sends each non-empty line to `lines`. A carriage return also ends a line, so each update of a progress bar is sent.
-async fn read_lines(pipe: impl AsyncRead + Unpin, stream: Stream, lines: mpsc::Sender<(Stream, String)>) {
+///
+/// `exit` closes when the helper has exited. Everything that is in the pipe is still read, however long that takes.
+async fn read_lines(
+    pipe: impl AsyncRead + Unpin,
+    stream: Stream,
+    lines: mpsc::Sender<(Stream, String)>,
+    mut exit: watch::Receiver<()>,
+) {
     let mut reader = BufReader::new(pipe);
     let mut line = Vec::new();
-    while let Ok(bytes) = reader.fill_buf().await {
+    let mut timeout = pin!(async {
+        exit.changed().await.ok();
+        tokio::time::sleep(EOF_TIMEOUT).await;
+    });
+    loop {
+        let bytes = tokio::select! {
+            biased;
+            bytes = reader.fill_buf() => bytes.unwrap_or_default(),
+            () = &mut timeout => &[],
+        };
         let is_eof = bytes.is_empty();
         let end = bytes.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
         let length = end.unwrap_or(bytes.len());

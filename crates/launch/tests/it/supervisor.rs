@@ -393,6 +393,20 @@ async fn a_helper_reports_its_status_and_its_last_lines() {
 }
 
 #[tokio::test]
+async fn a_slow_reader_gets_all_output_of_a_helper_whose_daemon_keeps_the_pipes() {
+    let helper = Helper::new("sh", &RunId::new().unwrap()).args(["-c", "sleep 1000 & seq 5000; printf last"]);
+    let mut count = 0;
+    let slowly = |_, _: &str| {
+        count += 1;
+        if count % 1500 == 0 {
+            std::thread::sleep(Duration::from_millis(600));
+        }
+    };
+    let outcome = helper.run(slowly).await.unwrap();
+    assert_eq!((count, outcome.lines.last().unwrap().as_str()), (5001, "last"));
+}
+
+#[tokio::test]
 async fn a_removed_dependency_does_not_block_readiness() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![sleeper("old", &[]), sleeper("service", &["old"])]).await;
