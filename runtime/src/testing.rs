@@ -24,6 +24,9 @@
 mod executor;
 mod handling;
 mod idle;
+#[cfg(feature = "streams")]
+#[doc(hidden)]
+pub mod internal;
 #[cfg(feature = "outbox")]
 mod outbox;
 mod producer;

@@ -144,7 +144,6 @@ impl Producer {
     }
 
     /// An in-memory producer that writes transactions with the clients that `connect` creates.
-    #[cfg(test)]
     pub(crate) fn simulated(topics: &[TopicSchemas], connect: target::Connect) -> Self {
         let client = Target::Memory(Box::new(MemorySink::of(topics).with(connect)));
         Self::of(client, topics, config::largest_record(topics) as usize, true)

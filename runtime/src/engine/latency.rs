@@ -16,11 +16,12 @@ pub(super) struct LatencySampler {
     done: u64,
     /// The number of attempts after which the current sample ends.
     length: u32,
+    fast_attempt: Duration,
 }
 
 impl LatencySampler {
-    pub(super) fn new() -> Self {
-        Self { started: Instant::now(), tries: 0, done: 0, length: 1 }
+    pub(super) fn new(slowdown: u32) -> Self {
+        Self { started: Instant::now(), tries: 0, done: 0, length: 1, fast_attempt: FAST_ATTEMPT * slowdown }
     }
 
     /// Restarts the clock, to exclude time that belongs to no attempt.
@@ -52,7 +53,7 @@ impl LatencySampler {
         if tries > 0 {
             let time = now - self.started;
             metrics.took(tries, time);
-            self.length = if time / tries < FAST_ATTEMPT { (self.length * 2).min(MAX_SAMPLE_ATTEMPTS) } else { 1 };
+            self.length = if time / tries < self.fast_attempt { (self.length * 2).min(MAX_SAMPLE_ATTEMPTS) } else { 1 };
         }
         let done = std::mem::take(&mut self.done);
         if done > 0 {
@@ -72,7 +73,7 @@ mod tests {
     fn counts_every_attempt_and_every_record() {
         let metrics = Metrics::new();
         let topic = metrics.consumed("orders");
-        let mut latency = LatencySampler::new();
+        let mut latency = LatencySampler::new(1);
         for _ in 0..1000 {
             latency.done();
             latency.record_attempt(&topic);

@@ -143,6 +143,7 @@ impl<H: EngineTask> Worker<H> {
         let tasks_behind =
             task_context.transactions.as_ref().map(|transactions| Arc::clone(&transactions.tasks_behind));
         let reads_repartition = (0..partition_states.len()).any(|input| may_hold_packs(task.topic(input)));
+        let slowdown = task_context.slowdown;
         let backlog = Backlog::new(tasks_behind.unwrap_or_default(), reads_repartition);
         Self {
             task,
@@ -163,7 +164,7 @@ impl<H: EngineTask> Worker<H> {
             rollbacks: 0,
             has_skipped_record: false,
             settled,
-            latency: LatencySampler::new(),
+            latency: LatencySampler::new(slowdown),
             backlog,
             idle_timer,
             has_failed: false,
@@ -238,7 +239,7 @@ impl<H: EngineTask> Worker<H> {
             }
             self.outage = None;
         }
-        let linger = if self.backlog.exists() { self.backlog.batch_time() } else { LINGER };
+        let linger = if self.backlog.exists() { self.batch_time() } else { LINGER };
         let lingers = self.open.as_ref().filter(|batch| batch.count >= BUSY).map(|batch| batch.started + linger);
         let lingers = lingers.filter(|until| has_room && *until > Instant::now());
         if let Some(batch) = self.open.take_if(|_| lingers.is_none()) {

@@ -35,7 +35,6 @@ impl GroupMetadata {
     }
 
     /// The metadata of a simulated member.
-    #[cfg(test)]
     pub(crate) fn of_member(member: &str, generation: i32) -> Self {
         let [group, member] = ["group", member].map(|text| std::ffi::CString::new(text).expect("it has no zero byte"));
         // SAFETY: the strings are copied; we own the returned object.

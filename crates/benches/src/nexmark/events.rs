@@ -16,7 +16,7 @@ use crate::service::Project;
 /// The timestamp of the first event, at midnight UTC.
 pub(crate) const START: i64 = 1_767_225_600_000;
 pub(crate) const PARTITIONS: i32 = 4;
-const TOPICS: [&str; 3] = ["persons", "auctions", "bids"];
+pub(crate) const TOPICS: [&str; 3] = ["persons", "auctions", "bids"];
 
 /// Of every 50 events, 1 is a person, 3 are auctions and 46 are bids.
 const CYCLE: i64 = 50;
@@ -31,62 +31,65 @@ const CITIES: [&str; 6] = ["Phoenix", "Los Angeles", "Boise", "Portland", "Seatt
 const STATES: [&str; 6] = ["AZ", "CA", "ID", "OR", "WA", "WY"];
 const CHANNELS: [&str; 4] = ["Google", "Facebook", "Baidu", "Apple"];
 
-struct Generator {
+pub(crate) struct Generator {
     random: Rng,
-    producer: BaseProducer,
-    /// The wire format header of each topic.
-    frames: [Vec<u8>; 3],
+    /// The schema id of each topic.
+    schema_ids: [u8; 3],
     value: Vec<u8>,
 }
 
+pub(crate) struct Event<'g> {
+    pub(crate) topic: &'static str,
+    pub(crate) key: [u8; 8],
+    pub(crate) value: &'g [u8],
+    pub(crate) time: i64,
+}
+
 pub(crate) fn write(node: &Node, project: &Project, count: u32) {
-    let mut generator = Generator::new(node, project);
-    (0..i64::from(count)).for_each(|number| generator.event(number, None));
-    generator.flush();
+    produce(node, project, (0..i64::from(count)).map(|number| (number, None)));
 }
 
 /// Closes all windows, by writing an event that is two days later to every partition.
 pub(crate) fn close_windows(node: &Node, project: &Project) {
-    let mut generator = Generator::new(node, project);
-    for partition in 0..PARTITIONS {
-        for kind in [0, 1, 4] {
-            generator.event(2 * 86_400_000 + kind, Some(partition));
+    let of_partition = |partition| [0, 1, 4].map(|kind| (2 * 86_400_000 + kind, Some(partition)));
+    produce(node, project, (0..PARTITIONS).flat_map(of_partition));
+}
+
+/// Writes the events with these numbers, each to a partition or else to that of its key.
+fn produce(node: &Node, project: &Project, events: impl Iterator<Item = (i64, Option<i32>)>) {
+    let mut config = node.client();
+    config.set("partitioner", "murmur2").set("enable.idempotence", "true").set("linger.ms", "100");
+    let producer: BaseProducer = config.create().expect("a client can be created");
+    let mut generator = Generator::new(TOPICS.map(|topic| project.schema_id(topic)));
+    for (number, partition) in events {
+        let Event { topic, key, value, time } = generator.event(number);
+        let mut record = BaseRecord { partition, ..BaseRecord::to(topic).key(&key).payload(value).timestamp(time) };
+        while let Err((error, unsent)) = producer.send(record) {
+            assert!(matches!(error, KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)), "{error}");
+            producer.poll(Duration::from_millis(20));
+            record = unsent;
         }
     }
-    generator.flush();
+    producer.flush(Duration::from_mins(5)).expect("the events are written");
 }
 
 impl Generator {
-    fn new(node: &Node, project: &Project) -> Self {
-        let mut config = node.client();
-        config.set("partitioner", "murmur2").set("enable.idempotence", "true").set("linger.ms", "100");
-        let frames = TOPICS.map(|topic| vec![0, 0, 0, 0, project.schema_id(topic)]);
-        Self {
-            random: Rng::with_seed(1),
-            producer: config.create().expect("a client can be created"),
-            frames,
-            value: Vec::new(),
-        }
+    pub(crate) fn new(schema_ids: [u8; 3]) -> Self {
+        Self { random: Rng::with_seed(1), schema_ids, value: Vec::new() }
     }
 
-    fn event(&mut self, number: i64, partition: Option<i32>) {
+    pub(crate) fn event(&mut self, number: i64) -> Event<'_> {
         let (time, person, kind) = (START + number, number / CYCLE, number % CYCLE);
         let auction = 3 * person + kind.min(3) - 1;
         let topic = usize::from(kind > 0) + usize::from(kind > 3);
-        self.value.clone_from(&self.frames[topic]);
+        self.value.clear();
+        self.value.extend([0, 0, 0, 0, self.schema_ids[topic]]);
         let key = match topic {
             0 => self.person(person, time),
             1 => self.auction(auction, person, time),
             _ => self.bid(auction, person, time),
-        }
-        .to_be_bytes();
-        let mut record = BaseRecord::to(TOPICS[topic]).key(&key).payload(&self.value).timestamp(time);
-        record.partition = partition;
-        while let Err((error, unsent)) = self.producer.send(record) {
-            assert!(matches!(error, KafkaError::MessageProduction(RDKafkaErrorCode::QueueFull)), "{error}");
-            self.producer.poll(Duration::from_millis(20));
-            record = unsent;
-        }
+        };
+        Event { topic: TOPICS[topic], key: key.to_be_bytes(), value: &self.value, time }
     }
 
     /// Encodes a person of about 200 bytes. Like `auction` and `bid`, it returns the record's key.
@@ -160,9 +163,5 @@ impl Generator {
             *letter = b'a' + *letter % 26;
         }
         codec::encode::bytes(&letters, &mut self.value);
-    }
-
-    fn flush(&self) {
-        self.producer.flush(Duration::from_mins(5)).expect("the events are written");
     }
 }

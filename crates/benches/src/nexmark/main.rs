@@ -7,8 +7,10 @@
 //! * `events`: generates the input. `results`: reduces the output to a comparable digest.
 //! * `service`: our side. `progress` decides when it has finished.
 //! * `flink`: the other side. `sql` has its statements and options, and `stored` keeps its measurements.
+//! * `engine`: our side without Kafka.
 //! * `usage`: what a run costs. `report` prints and compares it.
 
+mod engine;
 mod events;
 mod flink;
 mod progress;
@@ -23,6 +25,7 @@ use std::env;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use topology_bench::generated;
 use topology_bench::node::Node;
 
 use flink::Flink;
@@ -31,6 +34,8 @@ use results::Outcome;
 use service::Project;
 
 const DEFAULT_EVENTS: u32 = 5_000_000;
+/// Callgrind takes about 50 times as long for each event.
+const ENGINE_EVENTS: u32 = 500_000;
 const DEFAULT_ROUNDS: u32 = 3;
 
 /// The queries with the most state of each kind: sessions, distinct counts, a table, top N and a join.
@@ -46,7 +51,7 @@ struct Settings {
     rounds: u32,
     storage: StateStorage,
     sides: Sides,
-    /// The directory for a `perf` profile of each service.
+    /// The directory for a profile of each service.
     profiles: Option<PathBuf>,
     /// Options of the form `key=value`, separated by commas, that override those in `sql`.
     flink_options: String,
@@ -70,6 +75,8 @@ enum Sides {
     Flink,
     /// The queries in SQL run beside the flows, and Flink does not run.
     Sql,
+    /// Only our engine runs, without Kafka.
+    Engine,
 }
 
 /// A query, its input topics, and which of its output records are final results.
@@ -122,11 +129,18 @@ fn main() -> ExitCode {
     let in_sql = |query: &Query| Query { name: format!("sql-{}", query.name).leak(), ..*query };
     let [plain, windowed]: [Vec<Query>; 2] =
         [&WITHOUT_WINDOWS[..], &WITH_WINDOWS].map(|queries| queries.iter().copied().filter(is_wanted).collect());
+    if settings.sides == Sides::Engine {
+        engine::run(&[plain, windowed].concat(), &settings);
+        return ExitCode::SUCCESS;
+    }
     let runs_services = settings.sides != Sides::Flink;
     let queries = || plain.iter().chain(&windowed).filter(|_| runs_services);
     let services = queries().copied().chain(queries().filter(|_| is_sql).map(in_sql));
     let services: Vec<&str> = services.map(|query| query.name).collect();
-    Project::build(&services, settings.storage);
+    Project::generate(settings.storage);
+    if runs_services {
+        generated::build(&service::folder(), &services);
+    }
     let node = Node::start();
     let project = Project::apply(&node);
     events::write(&node, &project, settings.events);
@@ -161,6 +175,7 @@ impl Settings {
                 "--alone" => sides = Sides::Alone,
                 "--flink" => sides = Sides::Flink,
                 "--sql" => sides = Sides::Sql,
+                "--engine" => sides = Sides::Engine,
                 name if WITHOUT_WINDOWS.iter().chain(&WITH_WINDOWS).any(|query| query.name == name) => {
                     queries.push(arg);
                 }
@@ -168,6 +183,7 @@ impl Settings {
             }
         }
         if storage == StateStorage::Disk {
+            assert!(sides != Sides::Engine, "`--engine` keeps all state in memory, so it cannot be used with `--disk`");
             assert!(queries.iter().all(|name| ON_DISK.contains(&name.as_str())), "`--disk` takes only {ON_DISK:?}");
             if queries.is_empty() {
                 queries = ON_DISK.map(str::to_owned).into();
@@ -179,7 +195,7 @@ impl Settings {
         };
         Self {
             queries,
-            events: number("NEXMARK_EVENTS", DEFAULT_EVENTS),
+            events: number("NEXMARK_EVENTS", if sides == Sides::Engine { ENGINE_EVENTS } else { DEFAULT_EVENTS }),
             rounds: number("NEXMARK_ROUNDS", DEFAULT_ROUNDS),
             storage,
             sides,

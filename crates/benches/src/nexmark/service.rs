@@ -28,8 +28,8 @@ pub(crate) struct Project {
 }
 
 impl Project {
-    /// Copies the example, and builds the services of these queries.
-    pub(crate) fn build(queries: &[&str], storage: StateStorage) {
+    /// Copies the example, and generates its code.
+    pub(crate) fn generate(storage: StateStorage) {
         project::copy(&repository().join("examples/nexmark"), &folder());
         for name in ON_DISK.iter().filter(|_| storage == StateStorage::Disk) {
             project::edit(
@@ -38,10 +38,7 @@ impl Project {
                 &format!("  {name}:\n    store: disk\n"),
             );
         }
-        if !queries.is_empty() {
-            succeed(topology().arg("generate"));
-            generated::build(&folder(), queries);
-        }
+        succeed(topology().arg("generate"));
     }
 
     pub(crate) fn apply(node: &Node) -> Self {
@@ -124,7 +121,7 @@ fn launcher(query: &str, settings: &Settings) -> Command {
     command
 }
 
-fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     repository().join("target/bench-nexmark")
 }
 

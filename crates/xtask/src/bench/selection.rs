@@ -75,7 +75,7 @@ const STREAMS: &[&str] = &[
 
 const NEXMARK: &[&str] = &[
     "q0", "q1", "q2", "q3", "q4", "q5", "q6", "q7", "q8", "q9", "q11", "q15", "q16", "q17", "q18", "q19", "q20",
-    "--disk", "--reuse", "--alone", "--flink", "--sql",
+    "--disk", "--reuse", "--alone", "--flink", "--sql", "--engine",
 ];
 
 /// Each shorthand with the benchmark and the job that it stands for.

@@ -35,7 +35,7 @@ pub(crate) struct MemorySink {
     limits: Limits,
     /// The end offsets that a simulation has written, by topic and partition.
     ends: Mutex<std::collections::BTreeMap<(usize, i32), i64>>,
-    /// The transactional client of a simulation, and the factory for more of them.
+    /// The transactional client of a simulation or a benchmark, and the factory for more of them.
     transactor: Option<Box<dyn Transactor>>,
     connect: Option<Connect>,
 }
@@ -173,7 +173,6 @@ impl MemorySink {
     }
 
     /// Writes transactions with the clients that `connect` creates.
-    #[cfg(test)]
     pub(crate) fn with(self, connect: Connect) -> Self {
         Self { transactor: Some(connect(WriterSlot::First)), connect: Some(connect), ..self }
     }

@@ -176,6 +176,7 @@ impl Member {
                 savepoint: membership.hooks.savepoint.clone(),
                 idle_time: None,
                 skip_reasons: None,
+                slowdown: 1,
                 context: service.context(),
                 shutdown: service.shutdown().clone(),
                 registry: service.registry().clone(),

@@ -41,6 +41,8 @@ pub(crate) struct TaskContext {
     pub(crate) idle_time: Option<Duration>,
     /// Receives the reason for each skipped record. Only tests set it.
     pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
+    /// The factor by which the time limits of batches are extended. Only benchmarks change it from 1.
+    pub(crate) slowdown: u32,
     /// Whether the task yields after each fetch, so that a backlog does not starve an embedding application.
     pub(crate) yields: bool,
     pub(crate) context: Context,
@@ -68,6 +70,7 @@ impl TaskContext {
             savepoint: None,
             idle_time: None,
             skip_reasons: None,
+            slowdown: 1,
             yields: false,
             context,
             shutdown: Shutdown::new(),

@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -127,7 +127,11 @@ impl<H: EngineTask> Worker<H> {
             || self.is_full(batch)
             // After a rollback, commit a skipped record at once, so that another refusal does not undo the skip.
             || (self.rollbacks > 0 && self.has_skipped_record)
-            || now.is_some_and(|now| now - batch.started > self.backlog.batch_time())
+            || now.is_some_and(|now| now - batch.started > self.batch_time())
+    }
+
+    pub(super) fn batch_time(&self) -> Duration {
+        self.backlog.batch_time() * self.task_context.slowdown
     }
 
     /// Processes a record until it succeeds or `on_error` applies.
