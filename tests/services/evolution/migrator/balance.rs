@@ -130,7 +130,13 @@ pub(crate) fn a_task_that_the_group_assigns_is_given_up() {
         });
         let before = offsets();
         expect_shares(&instances, 0);
-        admin::wait_caught_up(&cluster, "till-summed", "till-sales");
+        // Sales keep arriving, so there may be no moment without lag.
+        let progress = || admin::group_progress(&cluster, "till-summed", "till-sales");
+        let end = poll::until("the cluster responds", 60, || progress().map(|it| it.committed + it.lag));
+        poll::until("the instance commits later sales", 120, || {
+            let progress = progress()?;
+            if progress.committed > end { Ok(()) } else { Err(format!("{progress:?}")) }
+        });
         assert_eq!(offsets(), before, "{}", instances[0].output());
         drop(other);
         expect_shares(&instances, 4);
