@@ -148,7 +148,7 @@ impl RecordQueue {
             Self::Fetched(queue) => RecordSource::Fetched(queue.take(limit)),
             Self::Given(records, first) => RecordSource::Given(received(records, first, limit)),
             Self::Shared(records, first) => RecordSource::Shared(received(records, first, limit)),
-            Self::Stored(stored) => RecordSource::Given(stored.take(limit)),
+            Self::Stored(stored) => stored.take(limit),
             Self::Unpacking(unpacking) => unpacking.take(limit),
             Self::Sequenced(sequencer) => RecordSource::Sequenced(sequencer.take(limit)),
         };
@@ -230,7 +230,11 @@ fn received<T>(records: &mut UnboundedReceiver<T>, first: &mut Option<T>, limit:
 
 impl Records {
     pub(crate) fn none() -> Self {
-        Self { from: RecordSource::Given(Vec::new()), arrived: Instant::now() }
+        Self::given(Vec::new())
+    }
+
+    fn given(records: Vec<OwnedRecord>) -> Self {
+        Self { from: RecordSource::Given(records), arrived: Instant::now() }
     }
 
     /// Joins records that were taken at different times.

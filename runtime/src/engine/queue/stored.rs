@@ -1,10 +1,12 @@
 //! An in-memory partition that supports seeks and reports its end offset, like a Kafka partition.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
+use super::{RecordSource, Records};
 use crate::record::owned::OwnedRecord;
 
 /// A handle for writing and reading the partition. Clones share the same log.
@@ -13,6 +15,9 @@ pub(crate) struct MemoryPartition(Arc<(Mutex<MemoryLog>, Notify)>);
 
 #[derive(Debug, Default)]
 struct MemoryLog {
+    /// The [frozen](MemoryPartition::freeze) records, which precede `records`, and the indexes of the unread ones.
+    frozen: Option<Arc<Records>>,
+    unread: Range<usize>,
     records: VecDeque<OwnedRecord>,
     /// The reader's index into `records`.
     next: usize,
@@ -50,14 +55,25 @@ impl MemoryPartition {
         }
     }
 
-    pub(super) fn take(&self, limit: usize) -> Vec<OwnedRecord> {
+    /// Lets the reader borrow the current records, so that a benchmark does not measure how they are moved and freed.
+    pub(crate) fn freeze(&self) {
         let mut log = self.log();
+        let records = Records::given(std::mem::take(&mut log.records).into());
+        (log.unread, log.frozen) = (0..records.len(), Some(Arc::new(records)));
+    }
+
+    pub(super) fn take(&self, limit: usize) -> RecordSource {
+        let mut log = self.log();
+        if let Some(frozen) = log.frozen.clone().filter(|_| !log.unread.is_empty()) {
+            let end = log.unread.end.min(log.unread.start + limit);
+            return RecordSource::Slice(frozen, std::mem::replace(&mut log.unread.start, end)..end);
+        }
         let (first, end) = (log.next, log.records.len().min(log.next + limit));
         if !log.is_retained {
-            return log.records.drain(..end).collect();
+            return RecordSource::Given(log.records.drain(..end).collect());
         }
         log.next = end;
-        log.records.range(first..end).cloned().collect()
+        RecordSource::Given(log.records.range(first..end).cloned().collect())
     }
 
     pub(super) fn seek(&self, offset: i64) {
@@ -68,7 +84,7 @@ impl MemoryPartition {
     /// The end offset, if the reader has reached it.
     pub(super) fn end(&self) -> Option<i64> {
         let log = self.log();
-        log.end.filter(|_| log.next == log.records.len())
+        log.end.filter(|_| log.unread.is_empty() && log.next == log.records.len())
     }
 
     pub(super) async fn filled(&self) {
