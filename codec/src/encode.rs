@@ -29,20 +29,29 @@ pub fn long(value: i64, out: &mut Vec<u8>) {
 /// Not inlined, because most numbers in events (lengths, counts, indexes) have one byte.
 #[inline(never)]
 fn multi_byte_varint(mut value: u64, out: &mut Vec<u8>) {
-    while value >> 56 != 0 {
+    if value >> 56 != 0 || out.capacity() - out.len() < size_of::<u64>() {
+        return bytewise_varint(value, out);
+    }
+    // Spread up to eight groups of seven bits over the bytes of one word, and mark all but the last.
+    value = (value & 0x0fff_ffff) | (value >> 28 << 32);
+    value += 3 * (value & 0x0fff_c000_0fff_c000);
+    value += value & 0x3f80_3f80_3f80_3f80;
+    let last = (value | 1).ilog2() / 8;
+    value |= 0x8080_8080_8080_8080 & ((1 << (8 * last)) - 1);
+    // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
+    let end = out.len() + last as usize + 1;
+    out.extend_from_slice(&value.to_le_bytes());
+    out.truncate(end);
+}
+
+/// The slow path for a number of more than eight bytes, or a buffer that may have to grow.
+#[inline(never)]
+fn bytewise_varint(mut value: u64, out: &mut Vec<u8>) {
+    while value >= 0x80 {
         out.push(value.to_le_bytes()[0] | 0x80);
         value >>= 7;
     }
-    // Spread up to eight groups of seven bits over the bytes of one word, and mark all but the last.
-    let length = (u64::BITS - value.leading_zeros()).div_ceil(7) as usize;
-    value = (value & 0x0fff_ffff) | ((value & 0x00ff_ffff_f000_0000) << 4);
-    value = (value & 0x0000_3fff_0000_3fff) | ((value & 0x0fff_c000_0fff_c000) << 2);
-    value = (value & 0x007f_007f_007f_007f) | ((value & 0x3f80_3f80_3f80_3f80) << 1);
-    value |= 0x0080_8080_8080_8080 >> (8 * (8 - length));
-    // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
-    let end = out.len() + length;
-    out.extend_from_slice(&value.to_le_bytes());
-    out.truncate(end);
+    out.push(value.to_le_bytes()[0]);
 }
 
 /// Writes a `float`.

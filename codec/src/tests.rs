@@ -54,8 +54,27 @@ fn varints_of_every_length_round_trip() {
             let bytes = encoded(|out| encode::long(number, out));
             assert_eq!(read(&bytes, Cursor::long), Ok(number));
             assert_eq!(read(&bytes, Cursor::int).ok(), i32::try_from(number).ok());
+            // With room for a whole word, both directions take another path.
+            let mut padded = Vec::with_capacity(32);
+            encode::long(number, &mut padded);
+            assert_eq!(padded, bytes);
+            padded.extend([0xff; 8]);
+            let mut cursor = Cursor::new(&padded);
+            assert_eq!((cursor.long(), cursor.offset()), (Ok(number), bytes.len()));
         }
     }
+}
+
+#[test]
+fn lengths_of_two_bytes_are_checked() {
+    for length in [63, 64, 65, 127, 128, 8191, 8192] {
+        let bytes = encoded(|out| encode::bytes(&vec![7; length], out));
+        assert_eq!(read(&bytes, Cursor::bytes), Ok(vec![7; length]));
+        let cut = read(&bytes[..bytes.len() - 1], Cursor::bytes);
+        assert!(matches!(cut, Err(DecodeError::LengthBeyondInput { offset: 0, .. })), "{cut:?}");
+    }
+    let negative = encoded(|out| [-65, 0].into_iter().cycle().take(200).for_each(|number| encode::long(number, out)));
+    assert_eq!(read(&negative, Cursor::bytes), Err(DecodeError::NegativeLength { offset: 0, length: -65 }));
 }
 
 #[test]

@@ -91,10 +91,10 @@ fn varint(bytes: &[u8]) -> (i64, usize) {
     let ends = !word & 0x8080_8080_8080_8080;
     if ends != 0 {
         // Keep the bytes up to the first end, and close the gaps between their groups of seven bits.
-        let mut value = word & (ends ^ (ends - 1));
-        value = (value & 0x007f_007f_007f_007f) | ((value & 0x7f00_7f00_7f00_7f00) >> 1);
-        value = (value & 0x0000_3fff_0000_3fff) | ((value & 0x3fff_0000_3fff_0000) >> 2);
-        value = (value & 0x0fff_ffff) | ((value & 0x0fff_ffff_0000_0000) >> 4);
+        let mut value = word & (ends ^ (ends - 1)) & 0x7f7f_7f7f_7f7f_7f7f;
+        value -= (value & 0x7f00_7f00_7f00_7f00) >> 1;
+        value -= 3 * ((value & 0x3fff_0000_3fff_0000) >> 2);
+        value = (value & 0xffff_ffff) | (value >> 32 << 28);
         return (from_zigzag(value), ends.trailing_zeros() as usize / 8 + 1);
     }
     let mut value = 0;
@@ -133,9 +133,21 @@ fn number(bytes: &[u8], offset: usize) -> Result<(i64, &[u8]), DecodeError> {
     }
 }
 
-/// The slow path for a multi-byte or invalid length. Also returns the remaining input.
-#[inline(never)]
+/// The path for a multi-byte or invalid length. Most of those have two bytes. Also returns the remaining input.
+#[inline]
 fn length(bytes: &[u8], offset: usize) -> Result<(usize, &[u8]), DecodeError> {
+    if let [low @ 0x80..=0xff, high @ 0..0x80, rest @ ..] = bytes
+        && let length = usize::from(low & 0x7f) >> 1 | usize::from(*high) << 6
+        && low & 1 == 0
+        && length <= rest.len()
+    {
+        return Ok((length, rest));
+    }
+    any_length(bytes, offset)
+}
+
+#[inline(never)]
+fn any_length(bytes: &[u8], offset: usize) -> Result<(usize, &[u8]), DecodeError> {
     let (length, rest) = number(bytes, offset)?;
     match usize::try_from(length) {
         Ok(length) if length <= rest.len() => Ok((length, rest)),
