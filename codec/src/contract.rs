@@ -94,6 +94,14 @@ pub trait Event: Sized + Send + Sync + 'static {
     fn read_into(&mut self, contract: usize, bytes: &[u8]) -> Result<(), ReadError> {
         Self::read(contract, bytes).map(|value| *self = value)
     }
+
+    /// As [`read_into`](Self::read_into), but may leave some `string` fields of an Avro record empty, without checking their
+    /// UTF-8. `unused` has a bit for the position of each among all fields.
+    #[doc(hidden)]
+    #[inline]
+    fn read_without(&mut self, contract: usize, bytes: &[u8], _unused: u64) -> Result<(), ReadError> {
+        self.read_into(contract, bytes)
+    }
 }
 
 impl<T: Record> Event for T {
@@ -109,7 +117,15 @@ impl<T: Record> Event for T {
 
     #[inline]
     fn read_into(&mut self, _: usize, bytes: &[u8]) -> Result<(), ReadError> {
-        view::whole(bytes, |cursor| self.decode_into(cursor))
+        self.read_without(0, bytes, 0)
+    }
+
+    #[inline]
+    fn read_without(&mut self, _: usize, bytes: &[u8], unused: u64) -> Result<(), ReadError> {
+        view::whole(bytes, |cursor| {
+            cursor.unused_strings = unused;
+            self.decode_into(cursor)
+        })
     }
 }
 

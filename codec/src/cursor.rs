@@ -43,6 +43,8 @@ pub struct Cursor<'a> {
     empty_items_left: u64,
     /// Whether values are only being validated, because a view decodes them again on access.
     is_validating: bool,
+    /// A bit for the position of each `string` field that [`strs_into`](Self::strs_into) leaves empty.
+    pub(crate) unused_strings: u64,
 }
 
 impl<'a> Cursor<'a> {
@@ -67,6 +69,7 @@ impl<'a> Cursor<'a> {
             stack_left: usize::MAX,
             empty_items_left: MAX_EMPTY_ITEMS,
             is_validating: false,
+            unused_strings: 0,
         }
     }
 

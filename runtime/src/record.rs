@@ -2,11 +2,13 @@
 //!
 //! * [`message`]: a decoded record, as a handler receives it. [`owned`]: an encoded record that owns its bytes.
 //! * [`headers`]: the names of the headers that the runtime reads and writes. [`partial_aggregate`]: the mark of a pre-aggregated value.
+//! * [`bytes`]: compares encoded keys.
 //! * [`time`]: event time and the wall clock.
 //! * [`error`]: the errors of handlers and producers.
 //! * [`expression`]: `?` and conversions in manifest expressions.
 //! * [`nullable`]: values of manifest expressions that may be null. [`secret`]: strings that are never printed.
 
+pub(crate) mod bytes;
 pub mod error;
 pub mod expression;
 pub(crate) mod headers;

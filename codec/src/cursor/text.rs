@@ -64,6 +64,36 @@ impl<'a> Cursor<'a> {
         Ok(texts)
     }
 
+    /// Reads consecutive `string` fields of the outermost record into `targets`. `position` is that of the first among
+    /// all fields. A field that [the reader does not use](crate::Event::read_without) is left empty.
+    #[inline(always)]
+    pub fn strs_into<const N: usize>(
+        &mut self,
+        position: u32,
+        mut targets: [&mut String; N],
+    ) -> Result<(), DecodeError> {
+        let unused = self.unused_strings.unbounded_shr(position);
+        if (unused.trailing_zeros() as usize) < N {
+            return self.used_strs_into(unused, &mut targets);
+        }
+        let texts = if N == 1 { [self.str()?; N] } else { self.strs::<N>()? };
+        texts.into_iter().zip(targets).for_each(|(text, target)| text.clone_into(target));
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn used_strs_into(&mut self, mut unused: u64, targets: &mut [&mut String]) -> Result<(), DecodeError> {
+        for target in targets {
+            let bytes = self.byte_slice()?;
+            target.clear();
+            if unused & 1 == 0 {
+                target.push_str(self.text(bytes)?);
+            }
+            unused >>= 1;
+        }
+        Ok(())
+    }
+
     /// Validates the UTF-8 of the bytes that were just read.
     #[inline(always)]
     fn text(&self, bytes: &'a [u8]) -> Result<&'a str, DecodeError> {

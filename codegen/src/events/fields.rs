@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use proc_macro2::{Ident, TokenStream};
+use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::avro::{Field, TypeId};
 use topology::internal::rust::ident::allocate;
@@ -58,18 +58,15 @@ pub(super) fn decode_into(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Op
     if !rust_fields.iter().any(is_reusable) || scope.types().traits().is_recursive(id) {
         return None;
     }
-    let (variables, mut at) = (variables(rust_fields), 0);
+    let mut at = 0;
     let statements = runs(rust_fields).map(|run| {
-        let (field, variables) = (&fields[at], &variables[at..at + run.len()]);
+        let (field, position) = (&fields[at], Literal::usize_unsuffixed(at));
         at += run.len();
         let names: Vec<Ident> = run.iter().map(|field| ident(&field.ident)).collect();
         let name = &names[0];
         match &run[0].rust_type {
-            _ if run.len() > 1 => {
-                quote!(let [#(#variables),*] = cursor.strs()?; #(#variables.clone_into(&mut self.#names);)*)
-            }
             RustType::Unit => TokenStream::new(),
-            RustType::String => quote!(cursor.str()?.clone_into(&mut self.#name);),
+            RustType::String => quote!(cursor.strs_into(#position, [#(&mut self.#names),*])?;),
             RustType::Bytes => quote!(cursor.byte_slice()?.clone_into(&mut self.#name);),
             rust_type => {
                 let value = scope.read(rust_type, &format!("{}.{}", scope.named(id).name, field.name));

@@ -28,6 +28,7 @@
 //! * `state`: state stores and internal topics.
 //! * `fingerprint`: identifies the format of stored state; `evolution`: the schemas of stored rows.
 //! * `identity`: what the content of each store depends on; `derivation`: recomputing it from stored rows.
+//! * `pruning`: the strings of a source that need not be decoded.
 //! * `wiring`: which function reads which topic.
 
 mod collections;
@@ -46,6 +47,7 @@ mod join;
 mod keys;
 mod operation;
 mod process;
+mod pruning;
 mod range;
 mod readers;
 mod foreign_key_join;

@@ -222,6 +222,49 @@ fn partial_aggregation_is_used_only_where_it_is_unobservable() {
 }
 
 #[test]
+fn only_the_strings_that_no_stage_sees_are_skipped() {
+    const SALE: &str = r#"{"type": "record", "name": "Sale", "fields": [{"name": "amount", "type": "long"},
+        {"name": "shopName", "type": "string"}, {"name": "note", "type": "string"}]}"#;
+    let skipped = |stages: &str| {
+        let manifest = format!(
+            "topology: shop\nversion: 2\nschemas:\n  sale: {{ file: sale.avsc }}\ntopics:\n  sales: {{ key: string, value: sale }}\n  \
+             copies: {{ key: string, value: sale }}\n  numbers: {{ key: string, value: long }}\nprocessors:\n  count:\n    \
+             flow: {{ sales: {{ source: sales }}, out: {{ from: result, sink: numbers }}, {stages} }}\n"
+        );
+        let loaded = topology::internal::load::load("topology.yaml", manifest.as_str(), &|_: &str| Ok(SALE.into()));
+        assert!(loaded.is_whole(), "{stages}: {:#?}", loaded.diagnostics);
+        let files = super::files(&loaded.topology.expect("the manifest has no errors"));
+        let library = files.iter().find(|file| file.path == "generated/count/src/lib.rs").expect("it has a library");
+        let text: String = library.text.split_whitespace().collect();
+        let (_, rest) = text.split_once(".without_strings(&[")?;
+        let (positions, rest) = rest.split_once("])")?;
+        Some(format!("{positions}{}", if rest.starts_with(".with_original_values()") { " or all" } else { "" }))
+    };
+    let map = |from: &str, expression: &str| format!("result: {{ from: {from}, into: long, map: '{expression}' }}");
+    let after = |stage: &str, from: &str| format!("first: {{ from: sales, {stage} }}, {}", map(from, "amount"));
+    let regrouped = |function: &str| {
+        format!(
+            "first: {{ from: sales, key_by: note }}, result: {{ from: first, into: long, aggregate: '{function}' }}"
+        )
+    };
+    for (stages, expected) in [
+        (map("sales", "amount + event.amount"), Some("1,2")),
+        (map("sales", "event.shop_name.len() as i64"), Some("2")),
+        (map("sales", r#"format!("{note}").len() as i64"#), Some("1")),
+        (map("sales", r#"format!("{event:?}").len() as i64"#), None),
+        (map("sales", "event.clone().amount"), None),
+        (after("filter: note.is_empty()", "first"), Some("1")),
+        (after("carry: all, map: {}", "first"), None),
+        (after("sink: copies", "sales"), None),
+        (after("dedupe: 1m", "first"), None),
+        (regrouped("sum(amount)"), Some("1 or all")),
+        (regrouped("fold(before.unwrap_or(0) + amount)"), None),
+    ] {
+        assert_eq!(skipped(&stages).as_deref(), expected, "{stages}");
+    }
+}
+
+#[test]
 fn one_build_serves_every_environment() {
     let topology = load(
         r#"

@@ -244,15 +244,26 @@ impl Producer {
         (value, body): (&V::Borrowed, Option<&[u8]>),
         out: &mut Vec<u8>,
     ) -> Result<(usize, Span, Span), SendError> {
-        let number = self.shared.topics.iter().position(|schemas| schemas.declared == topic.name());
-        let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
+        let (number, key) = self.encode_key(topic, key, out)?;
         let schemas = &self.shared.topics[number];
-        let key = Span::written(out, |out| K::encode(key, &schemas.key, out));
         let value = match body {
             Some(body) => Span::written(out, |out| V::encode_body(value, body, &schemas.value, out)),
             None => Span::of_value::<V>(value, schemas, out)?,
         };
         Ok((number, key, value))
+    }
+
+    /// Appends the encoded key to `out`. Returns the topic's index and the span of the key.
+    #[inline]
+    pub(crate) fn encode_key<K: Format, V: Format>(
+        &self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        out: &mut Vec<u8>,
+    ) -> Result<(usize, Span), SendError> {
+        let number = self.shared.topics.iter().position(|schemas| is_same_name(schemas.declared, topic.name()));
+        let number = number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.name().to_owned() })?;
+        Ok((number, Span::written(out, |out| K::encode(key, &self.shared.topics[number].key, out))))
     }
 
     /// Sends a record that `acks` tracks, waiting while the client's queue is full.
@@ -271,10 +282,7 @@ impl Producer {
         if record.bytes() > self.max_record_size() {
             return Err(self.shared.client.immediate_error(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
         }
-        let record = &Outgoing {
-            partition: record.partition.or_else(|| self.shared.topics[record.topic].partitioning.partition(record.key)),
-            ..*record
-        };
+        let record = &self.partitioned(record);
         if self.shared.is_transactional {
             acks.buffer_record(record);
             return Ok(true);
@@ -287,6 +295,23 @@ impl Producer {
                 unwritten.map(|_| false)
             }
         }
+    }
+
+    /// Buffers a record of a transactional producer, if the declared limits allow its size. Returns whether they do.
+    #[inline]
+    pub(crate) fn buffer_if_small(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> bool {
+        let is_small = record.bytes() <= self.max_record_size().min(self.declared_size(record.topic));
+        if is_small {
+            acks.buffer_record(&self.partitioned(record));
+        }
+        is_small
+    }
+
+    #[inline]
+    fn partitioned<'r>(&self, record: &Outgoing<'r>) -> Outgoing<'r> {
+        let partition =
+            record.partition.or_else(|| self.shared.topics[record.topic].partitioning.partition(record.key));
+        Outgoing { partition, ..*record }
     }
 
     /// Whether each record has a span.
@@ -394,10 +419,17 @@ impl Producer {
     }
 
     /// The client's index for a topic.
+    #[inline]
     pub(crate) fn number(&self, topic: &'static str) -> Result<usize, SendError> {
-        let number = self.shared.topics.iter().position(|schemas| schemas.topic == topic);
+        let number = self.shared.topics.iter().position(|schemas| is_same_name(schemas.topic, topic));
         number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.to_owned() })
     }
+}
+
+/// Compares two topic names, which are usually one constant.
+#[inline]
+fn is_same_name(one: &str, other: &str) -> bool {
+    std::ptr::eq(one, other) || one == other
 }
 
 impl fmt::Debug for Producer {

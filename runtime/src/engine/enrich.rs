@@ -176,7 +176,12 @@ impl Enrichment {
     /// Whether this attempt must [`wait`](Self::wait) before its stages run. Call it once for each attempt.
     #[inline]
     pub(crate) fn needs_calls(&mut self) -> bool {
-        !self.enrich_config.enrichers.is_empty() && !std::mem::take(&mut self.is_retained)
+        self.is_used() && !std::mem::take(&mut self.is_retained)
+    }
+
+    #[inline]
+    pub(crate) fn is_used(&self) -> bool {
+        !self.enrich_config.enrichers.is_empty()
     }
 
     /// Lets the stages read a record's headers. They must run next, without an intervening `.await`.

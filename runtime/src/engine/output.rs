@@ -57,6 +57,8 @@ pub struct Output {
     command: command::CommandContext,
     checks: refused::StepChecks,
     held: held::HeldRecords,
+    /// Whether [`try_write`](Self::try_write) has left the records to [`write`](Self::write).
+    is_unwritten: bool,
 }
 
 /// The context that the stages of a stream processor share while they process a record.
@@ -84,10 +86,27 @@ pub struct Staged {
     /// The position in `Output::bytes` of the value of the record's [`STAMP`] header.
     stamp: Option<Range<usize>>,
     /// Set if the record is held, to be combined with others.
-    group: Option<Group>,
+    held: Option<held::Held>,
 }
 
 impl Staged {
+    #[inline]
+    fn new(output: &Output, topic: usize, key: Span, value: Span) -> Self {
+        Self {
+            topic,
+            key,
+            value,
+            partition: None,
+            timestamp: output.time,
+            headers: Vec::new(),
+            inheritance: output.inheritance,
+            removed_headers: Vec::new(),
+            earlier: Compaction::Keep,
+            stamp: None,
+            held: None,
+        }
+    }
+
     /// Sets the timestamp, in milliseconds since the Unix epoch. Default: the timestamp of the input record.
     pub fn timestamp(&mut self, milliseconds: i64) -> &mut Self {
         self.timestamp = Some(milliseconds);
@@ -105,6 +124,7 @@ impl Output {
     /// `producer` is `None` for a service without sinks.
     pub(crate) fn new(producer: Option<Producer>) -> Self {
         Self {
+            checks: refused::StepChecks::new(producer.as_ref()),
             producer,
             time: None,
             extracted_time: None,
@@ -119,8 +139,8 @@ impl Output {
             deferred: deferred::DeferredUpdates::default(),
             stage_context: StageContext::default(),
             command: command::CommandContext::default(),
-            checks: refused::StepChecks::default(),
             held: held::HeldRecords::default(),
+            is_unwritten: false,
         }
     }
 
@@ -164,26 +184,14 @@ impl Output {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Result<&mut Staged, HandlerError> {
-        let undeclared = || SendError::UndeclaredTopic { topic: topic.name().to_owned() };
-        let producer = self.producer.as_ref().ok_or_else(undeclared).map_err(HandlerError::reject)?;
+        let producer = self.producer.as_ref().ok_or_else(|| undeclared(topic.name()))?;
         let encoded = producer.encode_routed(topic, key, (value, self.original.routed()), &mut self.bytes);
         let (topic, key, encoded) = encoded.map_err(HandlerError::reject)?;
-        let header = |version: u64| vec![(VERSION.to_owned(), Some(version.to_string().into()))];
-        let headers = self.command.version.map(header).unwrap_or_default();
-        let staged = Staged {
-            topic,
-            key,
-            value: encoded,
-            partition: None,
-            timestamp: self.time,
-            headers,
-            inheritance: self.inheritance,
-            removed_headers: Vec::new(),
-            earlier: Compaction::Keep,
-            stamp: None,
-            group: None,
-        };
+        let staged = Staged::new(self, topic, key, encoded);
         let staged = self.records.push_mut(staged);
+        if let Some(version) = self.command.version {
+            staged.header(VERSION, version.to_string());
+        }
         for (name, text) in producer.constant_headers::<V>(topic, value) {
             staged.set_header(&String::from_utf8_lossy(name), text.unwrap_or_default());
         }
@@ -226,18 +234,28 @@ impl Output {
         self.enrichment.result(number).ok_or_else(|| HandlerError::retry(why))
     }
 
-    #[inline]
+    #[expect(clippy::inline_always, reason = "it runs for each record, and most of the buffers are empty")]
+    #[inline(always)]
     pub(crate) fn clear(&mut self) {
         (self.time, self.extracted_time) = (None, None);
         self.original.clear();
         self.bytes.clear();
-        self.records.clear();
+        if !self.records.is_empty() {
+            self.records.clear();
+        }
         self.drops.pending.clear();
         self.deferred.pending.clear();
-        self.command.reply = None;
+        if self.command.reply.is_some() {
+            self.command.reply = None;
+        }
         self.checks.clear();
         self.held.discard_staged();
     }
+}
+
+#[cold]
+fn undeclared(topic: &str) -> HandlerError {
+    HandlerError::reject(SendError::UndeclaredTopic { topic: topic.to_owned() })
 }
 
 impl fmt::Debug for Output {

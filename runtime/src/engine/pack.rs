@@ -123,6 +123,9 @@ impl PartlyProcessed {
     /// Marks an item as processed.
     #[inline]
     pub(crate) fn advance(&mut self, raw: &RawRecord<'_>) {
+        if self.0.is_empty() && raw.in_pack().is_none() {
+            return;
+        }
         let (own, resume) = (raw.in_pack(), raw.resume());
         self.0.retain(|other| other.offset >= resume && (own.is_none() || other.offset != raw.offset));
         if let Some((pack, index)) = own.filter(|(pack, index)| pack.continues_after(*index)) {

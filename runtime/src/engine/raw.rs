@@ -268,6 +268,9 @@ impl<'a> RawRecord<'a> {
 
     /// The value of the last header of this name; empty if it is null.
     pub(crate) fn header(&self, name: &str) -> Option<&'a [u8]> {
+        if self.lacks_headers() {
+            return None;
+        }
         let last = self.each_header().filter(|(other, _)| *other == name.as_bytes()).last();
         last.map(|(_, value)| value.unwrap_or_default())
     }

@@ -32,7 +32,8 @@ pub(crate) struct StatelessTask {
 
 impl StatelessTask {
     /// Passes a record through the stages, once its `enrich` calls have ended. The caller writes their output.
-    #[inline]
+    #[expect(clippy::inline_always, reason = "it runs for each record, and a call costs a third of it")]
+    #[inline(always)]
     pub(crate) fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Attempt {
         output.enrichment.expose_headers(raw);
         output.begin(raw);
@@ -80,6 +81,19 @@ impl Task for StatelessTask {
     }
 
     #[inline]
+    fn try_process(&self, raw: &RawRecord<'_>, output: &mut Output, acks: &mut AckTracker) -> Option<Attempt> {
+        if output.enrichment.is_used() {
+            return None;
+        }
+        if let Err(failure) = self.apply(raw, output) {
+            return Some(Err(failure));
+        }
+        output.try_write(raw, acks)?;
+        output.count_drops(&self.resources.metrics);
+        Some(Ok(()))
+    }
+
+    #[inline]
     async fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -87,10 +101,12 @@ impl Task for StatelessTask {
         output: &mut Output,
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
-        if output.enrichment.needs_calls() {
-            Box::pin(output.enrichment.wait(raw, &self.schemas)).await?;
+        if !output.take_unwritten() {
+            if output.enrichment.needs_calls() {
+                Box::pin(output.enrichment.wait(raw, &self.schemas)).await?;
+            }
+            self.apply(raw, output)?;
         }
-        self.apply(raw, output)?;
         if output.needs_write() {
             output.write(Some(raw), acks).await?;
         }

@@ -7,6 +7,7 @@ use std::future::{Future, pending, ready};
 use std::io;
 use std::time::Duration;
 
+use super::failure::Attempt;
 use super::partition_state::PartitionState;
 use super::queue::{RecordQueue, Records};
 use super::transactions::ProcessedOffset;
@@ -73,6 +74,12 @@ pub(crate) trait Task: Send + Sync + 'static {
 
     /// Previews the records that are processed next.
     fn look_ahead(&self, _records: &Records, _task_state: &mut Self::State) {}
+
+    /// Starts an attempt at a record without a future, which costs as much as many stages. `None` if the attempt has to
+    /// wait for something; the caller must then continue it with [`process`](Self::process).
+    fn try_process(&self, _raw: &RawRecord<'_>, _state: &mut Self::State, _acks: &mut AckTracker) -> Option<Attempt> {
+        None
+    }
 
     /// Makes one attempt at a record. The record is complete when all output in `acks` is acknowledged.
     fn process(

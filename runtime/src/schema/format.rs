@@ -89,7 +89,7 @@ pub trait Format: private::Sealed + 'static {
         let Some(mut spare) = Spare::<Self::Value>::for_payload(payload) else {
             return Ok(take(Self::decode(payload, schemas)?.borrow()));
         };
-        let value: &Self::Value = match &mut *spare.0 {
+        let value: &Self::Value = match &mut *spare.value {
             Some(value) => {
                 Self::decode_into(payload, schemas, value)?;
                 value
@@ -348,7 +348,8 @@ macro_rules! formats_with_schemas {
 
             #[inline]
             fn decode_into(payload: Option<&[u8]>, schemas: &SideSchemas, value: &mut T) -> Result<(), Undecodable> {
-                schemas.read_event::<T, _>(payload, |contract, body| value.read_into(contract, body))
+                let unused = schemas.unused_strings;
+                schemas.read_event::<T, _>(payload, |contract, body| value.read_without(contract, body, unused))
             }
 
             fn copy_body(payload: &[u8], schemas: &SideSchemas, out: &mut Vec<u8>) -> bool {

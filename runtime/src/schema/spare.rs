@@ -8,12 +8,19 @@ use std::cell::RefCell;
 /// Larger payloads are decoded into new values, because a spare value would retain their memory.
 const MAX_PAYLOAD_BYTES: usize = 16 << 10;
 
+/// The spare value of a type; `None` while it is in use.
+type Slot = (TypeId, Option<Box<dyn Any>>);
+
 thread_local! {
-    static SPARES: RefCell<Vec<(TypeId, Box<dyn Any>)>> = const { RefCell::new(Vec::new()) };
+    static SPARES: RefCell<Vec<Slot>> = const { RefCell::new(Vec::new()) };
 }
 
-/// A value to decode into; `None` before the first record. A failure drops it, so no half-decoded value is kept.
-pub(super) struct Spare<T>(pub(super) Box<Option<T>>);
+/// A value to decode into, and its slot. A failure drops the value, so no half-decoded value is kept.
+pub(super) struct Spare<T> {
+    /// `None` before the first record.
+    pub(super) value: Box<Option<T>>,
+    slot: usize,
+}
 
 impl<T: Any> Spare<T> {
     /// Takes this thread's value, if reusing it can save an allocation.
@@ -22,16 +29,23 @@ impl<T: Any> Spare<T> {
         if !std::mem::needs_drop::<T>() || payload?.len() > MAX_PAYLOAD_BYTES {
             return None;
         }
-        let kept = SPARES.with_borrow_mut(|spares| {
-            let index = spares.iter().rposition(|(id, _)| *id == TypeId::of::<T>())?;
-            spares.swap_remove(index).1.downcast().ok()
+        let (slot, kept) = SPARES.with_borrow_mut(|spares| {
+            let slot = spares.iter().position(|(id, _)| *id == TypeId::of::<T>());
+            let slot = slot.unwrap_or_else(|| add_slot(spares, TypeId::of::<T>()));
+            (slot, spares[slot].1.take())
         });
-        Some(Self(kept.unwrap_or_default()))
+        Some(Self { value: kept.and_then(|kept| kept.downcast().ok()).unwrap_or_default(), slot })
     }
 
     /// Returns the value to this thread.
     #[inline]
     pub(super) fn keep(self) {
-        SPARES.with_borrow_mut(|spares| spares.push((TypeId::of::<T>(), self.0)));
+        SPARES.with_borrow_mut(|spares| spares[self.slot].1 = Some(self.value));
     }
+}
+
+#[cold]
+fn add_slot(spares: &mut Vec<Slot>, id: TypeId) -> usize {
+    spares.push((id, None));
+    spares.len() - 1
 }

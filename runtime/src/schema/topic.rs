@@ -44,6 +44,7 @@ pub struct Topic<K: Format, V: Format> {
     pub(super) compression: Option<Compression>,
     pub(super) headers: super::constant_headers::Declared,
     pub(crate) has_original_values: bool,
+    pub(super) unused_strings: u64,
     pub(super) type_source: Option<TypeSource>,
     pub(super) null_key: Option<&'static [u8]>,
     pub(super) null_value: Option<&'static [u8]>,
@@ -67,6 +68,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression: None,
             headers: &[],
             has_original_values: false,
+            unused_strings: 0,
             type_source: None,
             null_key: None,
             null_value: None,
@@ -169,6 +171,19 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { has_original_values: true, ..self }
     }
 
+    /// Lets a flow leave the `string` fields at these positions of an Avro record empty, because no stage uses them. The
+    /// flow must not store or forward the value. If it calls `Output::combine`, it needs
+    /// [the original values](Self::with_original_values).
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn without_strings(mut self, mut positions: &[u32]) -> Self {
+        while let [position, rest @ ..] = positions {
+            self.unused_strings |= 1_u64.unbounded_shl(*position);
+            positions = rest;
+        }
+        self
+    }
+
     /// Makes a consumer ignore the values whose schema has the format of one of the topic's, but another name.
     #[must_use]
     pub const fn ignoring_unknown_schemas(self) -> Self {
@@ -206,6 +221,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression,
             headers,
             has_original_values,
+            unused_strings,
             type_source,
             null_key,
             null_value,
@@ -224,6 +240,7 @@ impl<K: Format, V: Format> Topic<K, V> {
             compression,
             headers,
             has_original_values,
+            unused_strings,
             type_source,
             null_key,
             null_value,

@@ -169,6 +169,8 @@ pub struct SideSchemas {
     /// The Avro encoding that a null payload stands for, if any.
     null: Option<&'static [u8]>,
     pub(crate) headers: ConstantHeaders,
+    /// See [`Topic::without_strings`].
+    pub(crate) unused_strings: u64,
     /// Set if a consumer ignores the values of undeclared types.
     type_filter: Option<TypeFilter>,
     readings: RwLock<HashMap<u32, Arc<SchemaMapping>>>,
@@ -215,7 +217,7 @@ impl SideSchemas {
         let registered = contracts.iter().enumerate();
         let registered = registered.map(|(number, contract)| Registered::new(subject(number), contract)).collect();
         let (headers, readings) = (ConstantHeaders::default(), RwLock::default());
-        Self { name, registered, null: None, headers, type_filter: None, readings }
+        Self { name, registered, null: None, headers, unused_strings: 0, type_filter: None, readings }
     }
 
     /// Pins the keys to a version, which is possible only if they have one schema.
@@ -419,6 +421,7 @@ impl TopicSchemas {
             ),
             value: Arc::new(SideSchemas {
                 headers: ConstantHeaders::new(topic.headers),
+                unused_strings: topic.unused_strings,
                 type_filter: topic.type_source.map(|source| TypeFilter::new(source, V::CONTRACTS)),
                 ..side("value", V::CONTRACTS, topic.value_subjects()).with_null(topic.null_value)
             }),

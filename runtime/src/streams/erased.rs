@@ -11,6 +11,7 @@ use super::state::evolution::StoreSchema;
 use super::state::identity::StoreIdentity;
 use super::state::store::Store;
 use super::sub_topology::{State, Tick};
+use super::watermark::stage_state::StoreStages;
 use crate::engine::output::Output;
 use crate::record::error::HandlerError;
 use crate::schema::prefix;
@@ -85,6 +86,18 @@ impl AnyState {
             .each_store(&mut |_, store| visit(changelogs.next().expect("a state always has the same stores"), store));
     }
 
+    /// Advances the stores to the watermarks of their stages.
+    #[inline]
+    pub(crate) fn advance(&mut self, mut stages: StoreStages<'_>) {
+        self.state.advance_stores(&mut stages);
+    }
+
+    /// Commits the changes of the record in flight, and notes when each stage is next due.
+    #[inline]
+    pub(crate) fn keep(&mut self, mut stages: StoreStages<'_>) {
+        self.state.keep_stores(&mut stages);
+    }
+
     /// Registers every queryable stage with a query.
     pub(crate) fn show(&self, query: &mut Query) {
         self.state.show_stages(query);
@@ -109,9 +122,13 @@ pub(crate) fn any_tick<S: State>(tick: Tick<S>) -> AnyTick {
     Arc::new(move |time, state, output| tick(time, state.typed(), output))
 }
 
-/// The methods of [`State`], which is not dyn compatible.
+/// The methods of [`State`], which is not dyn compatible, and the loops over its stores that run for each record.
 trait DynState: Any + Send + Sync {
     fn each_store(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store));
+
+    fn advance_stores(&mut self, stages: &mut StoreStages<'_>);
+
+    fn keep_stores(&mut self, stages: &mut StoreStages<'_>);
 
     fn show_stages(&self, query: &mut Query);
 }
@@ -119,6 +136,22 @@ trait DynState: Any + Send + Sync {
 impl<S: State> DynState for S {
     fn each_store(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         self.each(visit);
+    }
+
+    fn advance_stores(&mut self, stages: &mut StoreStages<'_>) {
+        let mut index = 0;
+        self.each(&mut |_, store| {
+            stages.advance(index, store);
+            index += 1;
+        });
+    }
+
+    fn keep_stores(&mut self, stages: &mut StoreStages<'_>) {
+        let mut index = 0;
+        self.each(&mut |_, store| {
+            stages.keep(index, store);
+            index += 1;
+        });
     }
 
     fn show_stages(&self, query: &mut Query) {

@@ -37,6 +37,7 @@ pub(crate) mod report;
 pub(crate) mod sequencer;
 mod shuffled;
 mod skew;
+pub(crate) mod stage_state;
 pub(crate) mod tracker;
 
 pub use plan::{EventTime, Shuffle, Watermark, Writer};

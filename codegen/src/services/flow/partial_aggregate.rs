@@ -62,7 +62,7 @@ impl Flow<'_> {
     }
 
     /// Whether an aggregation forwards or dead-letters its late records, which a partial aggregate does not contain.
-    fn needs_late_records(&self, index: usize, aggregate: &Aggregate) -> bool {
+    pub(super) fn needs_late_records(&self, index: usize, aggregate: &Aggregate) -> bool {
         !self.properties[index].side_outputs.is_empty()
             || aggregate.window.as_ref().is_some_and(|window| window.late.value != Lateness::Drop)
     }
@@ -149,6 +149,11 @@ impl Flow<'_> {
     /// Whether a stage calls a [function](Self::partial_aggregate_function) instead of writing its records.
     pub(super) fn combines(&self, stage: usize) -> bool {
         self.combining(stage).is_some()
+    }
+
+    /// Whether a stage writes partial aggregates, which hold only what the expressions take from a record.
+    pub(super) fn writes_partial_aggregates(&self, stage: usize) -> bool {
+        matches!(self.combining(stage), Some((_, _, Combining::Partial(_))))
     }
 
     /// The function that writes a record's contribution to an aggregation.
@@ -259,6 +264,15 @@ impl Flow<'_> {
             Some(Function::Average) => Some(quote!(aggregate::PartialAverage)),
             _ => result.accumulator_type(),
         });
+        let is_distinct = |result: &AggregateResult<'_>| function(result) == Some(Function::CountDistinct);
+        let growths = results.iter().zip(&names).map(|(result, name)| {
+            if is_distinct(result) {
+                quote!(self.#name.growth())
+            } else {
+                quote!(aggregate::encoded_growth(&self.#name, scratch))
+            }
+        });
+        let scratch = if results.iter().all(is_distinct) { quote!(_) } else { quote!(scratch) };
         let (stage, ids) = self.ids(index, aggregate, &results)?;
         let positions = (0..names.len()).map(Literal::usize_unsuffixed);
         let doc = format!(" The accumulators in a partial aggregate for stage `{}`.", self.name(index));
@@ -273,8 +287,14 @@ impl Flow<'_> {
                 const STAGE: u32 = #stage;
                 const FUNCTIONS: &'static [&'static [u32]] = &[#(#ids),*];
 
+                #[inline]
                 fn merge(&mut self, later: Self) {
                     #(self.#names.merge(later.#names);)*
+                }
+
+                #[inline]
+                fn growth(&self, #scratch: &mut Vec<u8>) -> Option<usize> {
+                    Some([#(#growths),*].into_iter().sum())
                 }
 
                 fn decode_function(&mut self, position: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {

@@ -249,6 +249,7 @@ impl Flow<'_> {
                 #schemas
                 #identities
 
+                #[inline]
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
                     #(#visits)*
                     #retained

@@ -30,8 +30,8 @@ impl Flow<'_> {
             let own = argument("event", from.value);
             let partner = self.stored_as_argument(other.value, &quote!(partner.row.as_deref()));
             let (name, method, rows) = match position {
-                0 => (self.stages.stage(index), quote!(join_left), quote!(Some(#own), #partner)),
-                _ => (self.stages.other(index), quote!(join_right), quote!(#partner, Some(#own))),
+                0 => (self.stages.stage(index), quote!(match_left), quote!(Some(#own), #partner)),
+                _ => (self.stages.other(index), quote!(match_right), quote!(#partner, Some(#own))),
             };
             let body = quote! {
                 #close

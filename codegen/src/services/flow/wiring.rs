@@ -69,6 +69,7 @@ impl Flow<'_> {
         let mut routed =
             self.processor.flow.iter().flat_map(|stage| self.names.topology.routed_sources(self.processor, stage));
         let values = routed.any(|source| sources.contains(&source)).then(|| quote!(.with_original_values()));
+        let values = values.or_else(|| self.without_unused_strings(topic));
         quote!(topics::#constant #keys #values)
     }
 

@@ -68,11 +68,13 @@ impl RecordBuffer {
         let (has_timestamp, has_partition) = (record.timestamp.is_some(), record.partition.is_some());
         let (chunk, start) = (narrow(chunk), narrow(out.len()));
         self.records.push(BufferedRecord { chunk, start, has_timestamp, has_partition, status });
-        out.extend_from_slice(&record.timestamp.unwrap_or_default().to_ne_bytes());
-        out.extend_from_slice(&record.partition.unwrap_or_default().to_ne_bytes());
-        for number in [index, record.topic, record.headers.len()] {
-            out.extend_from_slice(&narrow(number).to_ne_bytes());
-        }
+        let mut head = [0; HEAD];
+        head[..8].copy_from_slice(&record.timestamp.unwrap_or_default().to_ne_bytes());
+        head[8..12].copy_from_slice(&record.partition.unwrap_or_default().to_ne_bytes());
+        head[12..16].copy_from_slice(&narrow(index).to_ne_bytes());
+        head[16..20].copy_from_slice(&narrow(record.topic).to_ne_bytes());
+        head[20..].copy_from_slice(&narrow(record.headers.len()).to_ne_bytes());
+        out.extend_from_slice(&head);
         write_nullable(record.key, out);
         write_nullable(record.value, out);
         for (name, value) in record.headers {

@@ -13,7 +13,7 @@ pub(crate) struct Span {
 
 impl Span {
     /// No buffer has a range that ends before its start. An `Option` would enlarge every staged record.
-    const NULL: Self = Self { start: 1, end: 0 };
+    pub(crate) const NULL: Self = Self { start: 1, end: 0 };
 
     #[inline]
     pub(crate) fn written(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Presence) -> Self {

@@ -6,7 +6,7 @@
 //! one comparison per record.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
@@ -30,7 +30,7 @@ const MAX_UNEXPLAINED: usize = 100_000;
 pub(crate) struct Limits {
     /// Indexed by topic.
     topics: Vec<TopicLimits>,
-    watches_any: AtomicBool,
+    watches_any: Arc<AtomicBool>,
     /// The first refusal in the open transaction.
     refusal: Mutex<Option<Refusal>>,
     pub(crate) prober: OnceLock<Prober>,
@@ -105,10 +105,13 @@ impl Producer {
                 || record.bytes() > self.declared_size(record.topic))
     }
 
-    /// Whether the entries of any changelog have to pass [`admit`](Self::admit).
-    #[inline]
-    pub(crate) fn watches_any(&self) -> bool {
-        !self.shared.is_transactional || self.shared.client.limits().watches_any.load(Ordering::Relaxed)
+    /// A flag that is set once the records of any topic have to pass [`admit`](Self::admit).
+    pub(crate) fn watches_any(&self) -> Arc<AtomicBool> {
+        if self.shared.is_transactional {
+            Arc::clone(&self.shared.client.limits().watches_any)
+        } else {
+            Arc::new(true.into())
+        }
     }
 
     /// Whether the entries of this changelog must be checked. Without transactions there is no rollback, so all are
@@ -181,7 +184,7 @@ impl Limits {
     pub(crate) fn new(topics: usize) -> Self {
         Self {
             topics: std::iter::repeat_with(TopicLimits::default).take(topics).collect(),
-            watches_any: AtomicBool::new(false),
+            watches_any: Arc::default(),
             refusal: Mutex::default(),
             prober: OnceLock::new(),
         }

@@ -4,7 +4,7 @@
 //! into the map, so a failed record leaves no trace there. A combined record takes the place of its last part: it has that
 //! part's headers and stamp, and is written in that order. Any other record for the topic is written after all held ones.
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::hash::BuildHasher as _;
 use std::ops::Range;
@@ -12,8 +12,11 @@ use std::ops::Range;
 use hashbrown::{DefaultHashBuilder, HashTable};
 use topology_codec::{Cursor, encode};
 
+use super::held::Held;
 use crate::client::producer::{AckTracker, Producer};
+use crate::engine::watermark::{STAMP, Stamp};
 use crate::librdkafka::{Header, Outgoing};
+use crate::record::bytes::is_same_key;
 use crate::record::error::SendError;
 
 /// The held records are written, although their batch is still open, once their entries or their encoded values take this much memory.
@@ -27,8 +30,16 @@ const PAUSE_FACTOR: usize = 16;
 pub(crate) trait Combinable: Send + Sync + 'static {
     /// Whether a record replaces an earlier one that has no later timestamp. Its value is then held as bytes.
     const REPLACES: bool = false;
-    /// The length of the part of the encoding that does not grow.
+    /// The length of the part of the encoding that is the same in all values.
     const PREFIX_LENGTH: usize = 0;
+    /// An upper bound on the part of the encoding that [`growth`](Self::growth) does not count.
+    const FIXED_SIZE: usize = 0;
+
+    /// An upper bound on the rest of the encoding, if that is cheaper to find than the encoding. It may use the spare
+    /// capacity of `scratch`.
+    fn growth(&self, _scratch: &mut Vec<u8>) -> Option<usize> {
+        None
+    }
 
     fn merge(&mut self, later: Self);
 
@@ -41,6 +52,9 @@ trait Values: Any + Send + Sync {
     fn absorb(&mut self, entry: Option<usize>);
 
     fn write(&self, entry: usize, out: &mut Vec<u8>);
+
+    /// Encodes and removes the next staged value.
+    fn unstage(&mut self, out: &mut Vec<u8>);
 
     fn discard_staged(&mut self);
 
@@ -67,6 +81,10 @@ impl<T: Combinable> Values for TypedValues<T> {
         self.held[entry].write(out);
     }
 
+    fn unstage(&mut self, out: &mut Vec<u8>) {
+        self.staged.pop_front().expect("a value is staged with each record that is held").write(out);
+    }
+
     fn discard_staged(&mut self) {
         self.staged.clear();
     }
@@ -80,10 +98,12 @@ impl<T: Combinable> Values for TypedValues<T> {
 pub(super) struct Combiner {
     pub(super) topic: usize,
     values: Box<dyn Values>,
-    replaces: bool,
-    prefix_length: usize,
+    value_type: TypeId,
+    /// The number of staged values.
+    staged: usize,
+    pub(super) replaces: bool,
     entry_size: usize,
-    /// The largest record that is held. A combined value has at most twice this size.
+    /// The largest record that is held. A combined value has at most three times this size.
     pub(super) limit: usize,
     entries: Vec<Entry>,
     /// The entries that accept more records.
@@ -106,9 +126,11 @@ struct Entry {
     timestamp: Option<i64>,
     /// The number of its last record.
     sequence: usize,
-    /// The space in `bytes` for the headers of its last record, and for a value that is held as bytes.
+    stamp: Option<Stamp>,
+    /// The space in `bytes` for the other headers of its last record, and for a value that is held as bytes. It is empty
+    /// until a record has either.
     last: Range<usize>,
-    /// An upper bound on the size of its encoded value.
+    /// An upper bound on the size of its encoded value, except for the fixed part.
     size: usize,
 }
 
@@ -118,7 +140,8 @@ impl Combiner {
             topic,
             values: Box::new(TypedValues::<T> { staged: VecDeque::new(), held: Vec::new() }),
             replaces: T::REPLACES,
-            prefix_length: T::PREFIX_LENGTH,
+            value_type: TypeId::of::<T>(),
+            staged: 0,
             entry_size: size_of::<Entry>() + size_of::<T>(),
             limit,
             entries: Vec::new(),
@@ -132,19 +155,46 @@ impl Combiner {
         }
     }
 
-    /// Takes the value of a staged record. Returns whether the record can be held.
+    /// Whether the next record, whose value has this type, can be held.
     #[inline]
-    pub(super) fn stage<T: Combinable>(&mut self, value: T) -> bool {
+    pub(super) fn accepts<T: Combinable>(&mut self) -> bool {
         if self.pause > 0 {
             self.pause -= 1;
             return false;
         }
-        let values: &mut dyn Any = &mut *self.values;
-        values.downcast_mut::<TypedValues<T>>().map(|values| values.staged.push_back(value)).is_some()
+        self.value_type == TypeId::of::<T>()
     }
 
+    /// Takes the value of a staged record that it [accepts](Self::accepts).
+    #[inline]
+    pub(super) fn stage<T: Combinable>(&mut self, value: impl FnOnce() -> T) -> &mut T {
+        self.staged += 1;
+        self.staged_values().push_back_mut(value())
+    }
+
+    /// Removes the value that was staged last.
+    pub(super) fn discard_last<T: Combinable>(&mut self) {
+        self.staged -= 1;
+        self.staged_values::<T>().pop_back();
+    }
+
+    #[inline]
+    fn staged_values<T: Combinable>(&mut self) -> &mut VecDeque<T> {
+        let values: &mut dyn Any = &mut *self.values;
+        &mut values.downcast_mut::<TypedValues<T>>().expect("the type has been accepted").staged
+    }
+
+    /// Encodes and removes the next staged value.
+    pub(super) fn unstage(&mut self, out: &mut Vec<u8>) {
+        self.values.unstage(out);
+        self.staged -= 1;
+    }
+
+    #[inline]
     pub(super) fn discard_staged(&mut self) {
-        self.values.discard_staged();
+        if std::mem::take(&mut self.staged) > 0 {
+            self.values.discard_staged();
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -155,15 +205,27 @@ impl Combiner {
         (self.entries.len() * self.entry_size + self.bytes.len()).max(self.sizes) > MAX_MEMORY
     }
 
-    /// Holds the next staged record, whose window ends at `window_end`. Returns whether it was combined with an earlier
-    /// record.
-    pub(super) fn absorb(&mut self, record: &Outgoing<'_>, window_end: i64, is_alone: bool) -> bool {
-        let (key, value) = (record.key.unwrap_or_default(), record.value.unwrap_or_default());
-        let size = if self.replaces { 0 } else { value.len().saturating_sub(self.prefix_length) };
+    /// Holds the next staged record. Returns whether it was combined with an earlier record.
+    #[inline]
+    pub(super) fn absorb(&mut self, record: &Outgoing<'_>, held: &Held, is_alone: bool) -> bool {
+        let (key, window_end, size) = (record.key.unwrap_or_default(), held.group.window_end, held.growth);
         let hash = self.hasher.hash_one((key, window_end));
         let found = self.find((hash, key, window_end), (record.timestamp, size), is_alone);
         self.values.absorb(found);
+        self.staged -= 1;
         let index = found.unwrap_or_else(|| self.insert((hash, key, window_end), is_alone));
+        let entry = &mut self.entries[index];
+        (entry.timestamp, entry.sequence, entry.stamp) =
+            (entry.timestamp.max(record.timestamp), self.records, held.stamp);
+        (entry.size, self.sizes, self.records) = (entry.size + size, self.sizes + size, self.records + 1);
+        if self.replaces || !record.headers.is_empty() || !entry.last.is_empty() {
+            self.write_last(index, record);
+        }
+        found.is_some()
+    }
+
+    /// Replaces the headers of an entry, and the value that it holds as bytes.
+    fn write_last(&mut self, index: usize, record: &Outgoing<'_>) {
         self.scratch.clear();
         for (name, value) in record.headers {
             encode::boolean(true, &mut self.scratch);
@@ -172,7 +234,7 @@ impl Combiner {
             encode::bytes(value.unwrap_or_default(), &mut self.scratch);
         }
         encode::boolean(false, &mut self.scratch);
-        let (entry, held) = (&mut self.entries[index], if self.replaces { value } else { &[] });
+        let (entry, held) = (&mut self.entries[index], record.value.filter(|_| self.replaces).unwrap_or_default());
         encode::index(held.len(), &mut self.scratch);
         if let Some(space) = self.bytes[entry.last.clone()].get_mut(..self.scratch.len() + held.len()) {
             let (for_headers, for_value) = space.split_at_mut(self.scratch.len());
@@ -181,19 +243,17 @@ impl Combiner {
         } else {
             entry.last = append(&mut self.bytes, &self.scratch).start..append(&mut self.bytes, held).end;
         }
-        (entry.timestamp, entry.sequence) = (entry.timestamp.max(record.timestamp), self.records);
-        (entry.size, self.sizes, self.records) = (entry.size + size, self.sizes + size, self.records + 1);
-        found.is_some()
     }
 
     /// The open entry of a key and window. It is closed if it cannot take a record with this timestamp and size.
+    #[inline]
     fn find(
         &mut self,
         (hash, key, end): (u64, &[u8], i64),
         (timestamp, size): (Option<i64>, usize),
         is_alone: bool,
     ) -> Option<usize> {
-        let is_same = |entry: &Entry| entry.window_end == end && self.bytes[entry.key.clone()] == *key;
+        let is_same = |entry: &Entry| entry.window_end == end && is_same_key(&self.bytes[entry.key.clone()], key);
         let slot = self.open.find_entry(hash, |index| is_same(&self.entries[*index])).ok()?;
         let index = *slot.get();
         let entry = &mut self.entries[index];
@@ -212,7 +272,8 @@ impl Combiner {
 
     fn insert(&mut self, (hash, key, window_end): (u64, &[u8], i64), is_alone: bool) -> usize {
         let (index, key) = (self.entries.len(), append(&mut self.bytes, key));
-        self.entries.push(Entry { hash, key, window_end, timestamp: None, sequence: 0, last: 0..0, size: 0 });
+        let entry = Entry { hash, key, window_end, timestamp: None, sequence: 0, stamp: None, last: 0..0, size: 0 };
+        self.entries.push(entry);
         if !is_alone {
             self.open.insert_unique(hash, index, |index| self.entries[*index].hash);
         }
@@ -223,10 +284,17 @@ impl Combiner {
     pub(super) async fn release(&mut self, producer: &Producer, acks: &mut AckTracker) -> Result<(), SendError> {
         let mut order: Vec<(usize, usize)> = self.entries.iter().map(|entry| entry.sequence).zip(0..).collect();
         order.sort_unstable();
-        let mut headers = Vec::new();
+        let mut stamp = Vec::new();
         for (_, index) in order {
             let entry = &self.entries[index];
-            let value = read_last(&self.bytes[entry.last.clone()], &mut headers).expect("`absorb` has encoded it");
+            let mut headers = Vec::new();
+            let value = read_last(&self.bytes[entry.last.clone()], &mut headers).unwrap_or_default();
+            stamp.clear();
+            let header = entry.stamp.map(|own| {
+                own.write(&mut stamp);
+                (STAMP.as_bytes(), Some(stamp.as_slice()))
+            });
+            headers.extend(header.filter(|_| !headers.is_empty()));
             self.scratch.clear();
             self.values.write(index, &mut self.scratch);
             let record = Outgoing {
@@ -234,7 +302,7 @@ impl Combiner {
                 key: Some(&self.bytes[entry.key.clone()]),
                 value: Some(if self.replaces { value } else { &self.scratch }),
                 timestamp: entry.timestamp,
-                headers: &headers,
+                headers: if headers.is_empty() { header.as_slice() } else { &headers },
                 ..Outgoing::default()
             };
             producer.write_for(&record, acks).await?;
@@ -252,10 +320,9 @@ impl Combiner {
     }
 }
 
-/// Reads the headers of an entry, and returns the value that it holds as bytes.
+/// Reads the headers of an entry, and returns the value that it holds as bytes; `None` if it has neither.
 fn read_last<'b>(bytes: &'b [u8], headers: &mut Vec<Header<'b>>) -> Option<&'b [u8]> {
     let mut cursor = Cursor::new(bytes);
-    headers.clear();
     while cursor.boolean().ok()? {
         let (name, has_value) = (cursor.byte_slice().ok()?, cursor.boolean().ok()?);
         headers.push((name, has_value.then_some(cursor.byte_slice().ok()?)));

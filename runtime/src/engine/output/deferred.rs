@@ -12,6 +12,7 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 use super::Output;
 use crate::client::producer::Producer;
 use crate::engine::RawRecord;
+use crate::record::bytes::is_same_key;
 use crate::record::error::HandlerError;
 use crate::record::owned::OwnedRecord;
 
@@ -48,7 +49,7 @@ impl Output {
     /// transactions. A batch that has deferred one update defers all, so that none overtakes another.
     #[inline]
     pub(crate) fn defers(&self) -> bool {
-        let is_unchecked = |producer: &Producer| !producer.watches_any() && !producer.is_traced();
+        let is_unchecked = |producer: &Producer| !self.watches_any() && !producer.is_traced();
         !self.deferred.updates.is_empty() || self.producer.as_ref().is_some_and(is_unchecked)
     }
 }
@@ -68,7 +69,7 @@ impl DeferredUpdates {
         names.extend_from_slice(&stage.to_le_bytes());
         write_key(names);
         let (name, hash) = (&names[start..], hasher.hash_one(&names[start..]));
-        if let Some(index) = by_name.find(hash, |index| names[updates[*index].name.clone()] == *name) {
+        if let Some(index) = by_name.find(hash, |index| is_same_key(&names[updates[*index].name.clone()], name)) {
             pending.push((*index, time));
             names.truncate(start);
             return true;
@@ -84,14 +85,23 @@ impl DeferredUpdates {
     /// Confirms the updates of a step that has succeeded.
     #[inline]
     pub(crate) fn commit(&mut self, raw: Option<&RawRecord<'_>>) {
-        for (index, time) in self.pending.drain(..) {
+        if !self.pending.is_empty() {
+            self.commit_pending(raw);
+        }
+    }
+
+    fn commit_pending(&mut self, raw: Option<&RawRecord<'_>>) {
+        let headers = raw.map(RawRecord::headers).unwrap_or_default();
+        for &(index, time) in &self.pending {
             self.count += 1;
             let DeferredUpdate { sequence, origin, .. } = &mut self.updates[index];
             (*sequence, origin.timestamp) = (self.count, Some(time));
-            let headers = raw.map(RawRecord::headers).unwrap_or_default();
-            origin.headers.clear();
-            origin.headers.extend(headers.into_iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))));
+            if !(headers.is_empty() && origin.headers.is_empty()) {
+                origin.headers.clear();
+                origin.headers.extend(headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))));
+            }
         }
+        self.pending.clear();
     }
 
     pub(crate) fn is_full(&self) -> bool {

@@ -1,13 +1,17 @@
 //! The event time of the record in flight, and the timestamps and watermark stamps of its output.
 
-use super::{Output, Staged};
+use std::ops::Range;
+
+use super::Output;
 use crate::engine::RawRecord;
+use crate::engine::watermark::Stamp;
 use crate::record::error::HandlerError;
 use crate::record::time::{self, Moment};
 
 impl Output {
     /// Starts processing a record. A record without a timestamp, as from brokers before 0.10, gets the current time.
-    #[inline]
+    #[expect(clippy::inline_always, reason = "it runs for each record, and a call costs a third of it")]
+    #[inline(always)]
     pub(crate) fn begin(&mut self, raw: &RawRecord<'_>) {
         self.clear();
         let timestamp = raw.timestamp.unwrap_or_else(time::now);
@@ -62,14 +66,24 @@ impl Output {
     }
 
     /// Stamps the records for `topic`, from index `first` on. Returns their latest timestamp.
-    pub(crate) fn stamp(&mut self, first: usize, topic: &'static str, write: impl FnOnce(&mut Vec<u8>)) -> Option<i64> {
+    #[inline]
+    pub(crate) fn stamp(&mut self, first: usize, topic: &'static str, stamp: Stamp) -> Option<i64> {
         let records = self.records.get_mut(first..).filter(|records| !records.is_empty())?;
-        let (topic, start) = (self.producer.as_ref()?.number(topic).ok()?, self.bytes.len());
-        write(&mut self.bytes);
-        let stamp = |record: &mut Staged| {
-            record.stamp = Some(start..self.bytes.len());
-            record.timestamp
-        };
-        records.iter_mut().filter(|record| record.topic == topic).filter_map(stamp).max()
+        let (topic, mut encoded, mut latest) = (self.producer.as_ref()?.number(topic).ok()?, None, None);
+        for record in records.iter_mut().filter(|record| record.topic == topic) {
+            match &mut record.held {
+                Some(held) => held.stamp = Some(stamp),
+                None => record.stamp = Some(encoded.get_or_insert_with(|| append(stamp, &mut self.bytes)).clone()),
+            }
+            latest = latest.max(record.timestamp);
+        }
+        latest
     }
+}
+
+/// Encodes a stamp, and returns its position.
+pub(super) fn append(stamp: Stamp, bytes: &mut Vec<u8>) -> Range<usize> {
+    let start = bytes.len();
+    stamp.write(bytes);
+    start..bytes.len()
 }

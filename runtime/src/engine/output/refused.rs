@@ -4,6 +4,9 @@
 //! topic refuses a due result, skipping the input record would not help, because the result would be due again before
 //! the next record. So `on_error` is applied to the result itself.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use super::{Output, STAMP};
 use crate::client::producer::{AckTracker, Producer};
 use crate::engine::policy::Then;
@@ -23,6 +26,8 @@ pub(super) struct StepChecks {
     due: usize,
     stage: &'static str,
     entries: Vec<ChangelogEntry>,
+    /// See [`Producer::watches_any`].
+    watches_any: Arc<AtomicBool>,
     /// The task's context, for its `on_error`, and its partition. `None` in a replay.
     task: Option<(TaskContext, i32)>,
 }
@@ -37,9 +42,16 @@ struct ChangelogEntry {
 }
 
 impl StepChecks {
+    pub(super) fn new(producer: Option<&Producer>) -> Self {
+        Self { watches_any: producer.map(Producer::watches_any).unwrap_or_default(), ..Self::default() }
+    }
+
+    #[inline]
     pub(super) fn clear(&mut self) {
         self.due = 0;
-        self.entries.clear();
+        if self.has_entries() {
+            self.entries.clear();
+        }
     }
 
     pub(super) fn has_entries(&self) -> bool {
@@ -73,7 +85,7 @@ impl Output {
     /// Whether any topic may refuse a record.
     #[inline]
     pub(crate) fn watches_any(&self) -> bool {
-        self.producer.as_ref().is_some_and(Producer::watches_any)
+        self.checks.watches_any.load(Ordering::Relaxed)
     }
 
     /// The producer's index for a changelog, if the changelog may refuse a record.

@@ -61,9 +61,12 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
 /// The output of [`MergedInputs`].
 #[derive(Debug, Default)]
 pub(crate) struct MergedBatch {
-    pub(crate) items: Vec<Item>,
-    /// One bound per input for each item; empty if the task does not track event time.
+    /// Each item, with the index of its first bound.
+    pub(crate) items: Vec<(Item, usize)>,
+    /// One bound per input for each item or run of items. A task that does not track event time may have none.
     pub(crate) bounds: Vec<Bound>,
+    /// The fetched batch of each run of records.
+    pub(crate) runs: Vec<Arc<Records>>,
     pub(crate) partition: i32,
     /// Whether the batch shows new source records, which restarts the idle timeout.
     pub(crate) has_source_progress: bool,
@@ -88,6 +91,8 @@ pub(crate) enum Payload {
     None,
     /// An index into a fetched batch.
     Fetched(Arc<Records>, usize),
+    /// The index of a [run](MergedBatch::runs), and an index into its fetched batch.
+    InRun(usize, usize),
     Buffered(Box<OwnedRecord>),
     /// An index into a pack of a shuffle.
     Packed(Arc<ConsumedPack>, usize),
@@ -130,8 +135,9 @@ impl Bound {
 /// The position of a record in its merged batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sequenced<'a> {
-    batch: &'a MergedBatch,
-    index: usize,
+    item: &'a Item,
+    /// Starts with the bounds of the item.
+    bounds: &'a [Bound],
 }
 
 impl Payload {
@@ -141,7 +147,7 @@ impl Payload {
         match self {
             Self::Fetched(records, index) => records.continues_pack(*index),
             Self::Packed(pack, index) => pack.continues_after(*index),
-            Self::None | Self::Buffered(_) => false,
+            Self::None | Self::Buffered(_) | Self::InRun(..) => false,
         }
     }
 }
@@ -176,30 +182,31 @@ impl MergedBatch {
     }
 
     pub(crate) fn input(&self, index: usize) -> usize {
-        self.items.get(index).map_or(0, |item| item.input)
+        self.items.get(index).map_or(0, |(item, _)| item.input)
     }
 
     #[expect(clippy::inline_always, reason = "returning a record through memory costs more than finding it")]
     #[inline(always)]
     pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
-        let item = self.items.get(index)?;
+        let (item, first_bound) = self.items.get(index)?;
         let raw = match &item.payload {
             Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
             Payload::Fetched(records, index) => records.get_unmerged(*index)?,
+            Payload::InRun(run, index) => self.runs[*run].get_unmerged(*index)?,
             Payload::Buffered(record) => Ok(RawRecord::from_owned(record)),
             Payload::Packed(pack, index) => Ok(RawRecord::packed(pack, *index)),
         };
-        Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { batch: self, index })))
+        Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { item, bounds: &self.bounds[*first_bound..] })))
     }
 }
 
 impl<'a> Sequenced<'a> {
     pub(crate) fn item(self) -> &'a Item {
-        &self.batch.items[self.index]
+        self.item
     }
 
     /// The bounds of all inputs just before the item.
     pub(crate) fn bounds(self, inputs: usize) -> &'a [Bound] {
-        &self.batch.bounds[self.index * inputs..][..inputs]
+        &self.bounds[..inputs]
     }
 }

@@ -15,6 +15,8 @@ use crate::engine::transactions::Transactions;
 const MAX_IN_FLIGHT: usize = 2000;
 /// Replaces `MAX_IN_FLIGHT` with transactions. It is higher because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
+/// A batch is compared with `MAX_UNCOMMITTED` once in this many records.
+const WEIGHING_INTERVAL: usize = 32;
 /// How many times as many records wait during a backlog if the brokers are distant. The limit on bytes still applies.
 const DISTANT_FACTOR: usize = 4;
 /// Records that only change state or partial aggregates buffer no output, so this many of them count as one towards `MAX_UNCOMMITTED`.
@@ -63,9 +65,10 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Whether a batch is too large for another record.
+    #[inline]
     pub(super) fn is_full(&self, batch: &PendingBatch) -> bool {
         let transactions = self.task_context.transactions.as_ref();
-        self.weight(batch) >= MAX_UNCOMMITTED
+        (batch.count.is_multiple_of(WEIGHING_INTERVAL) && self.weight(batch) >= MAX_UNCOMMITTED)
             || transactions.is_some_and(|transactions| batch.acks.buffered_bytes() >= transactions.memory.batch_limit())
             || self.task.needs_flush(&self.task_state)
     }

@@ -50,7 +50,8 @@ impl PendingBatch {
         }
     }
 
-    #[inline]
+    #[expect(clippy::inline_always, reason = "the caller has just examined the same record")]
+    #[inline(always)]
     pub(super) fn add(&mut self, raw: &RawRecord<'_>) {
         self.count += 1;
         self.counts[raw.input] += u64::from(raw.is_record());

@@ -31,7 +31,7 @@ impl<H: EngineTask> Worker<H> {
         }
         self.task.look_ahead(&records, &mut self.task_state);
         let mut batch = self.open.take().unwrap_or_else(|| self.new_batch(&records));
-        let mut outcome = Ok(());
+        let (mut outcome, is_synchronous) = (Ok(()), self.is_synchronous());
         for index in 0..records.len() {
             let raw = match records.get(index) {
                 Some(Ok(raw)) => raw,
@@ -67,7 +67,13 @@ impl<H: EngineTask> Worker<H> {
                 }
             }
             batch.acks.at(index);
-            outcome = traced!(self.process_span(&raw), self.handle(&raw, records.arrived, &mut batch.acks));
+            match is_synchronous.then(|| self.try_without_waiting(&raw, &mut batch.acks)).flatten() {
+                Some(Ok(())) => self.succeeded(),
+                Some(Err(failure)) => {
+                    outcome = Box::pin(self.retry_record(&raw, *failure, records.arrived, &mut batch.acks)).await;
+                }
+                None => outcome = traced!(self.process_span(&raw), self.handle(&raw, records.arrived, &mut batch.acks)),
+            }
             if outcome.is_ok() && self.task.take_interruption(&mut self.task_state) {
                 outcome = Box::pin(self.resume(&raw, &records, &mut batch)).await;
             }
@@ -132,6 +138,26 @@ impl<H: EngineTask> Worker<H> {
 
     pub(super) fn batch_time(&self) -> Duration {
         self.backlog.batch_time() * self.task_context.slowdown
+    }
+
+    /// Whether most records need no future: the task is a flow, and a record needs no permit and no span.
+    #[inline]
+    fn is_synchronous(&self) -> bool {
+        #[cfg(feature = "opentelemetry")]
+        if self.task_context.tracer.is_some() {
+            return false;
+        }
+        !self.task.may_wait() && self.task_context.permits.is_none()
+    }
+
+    /// See [`Task::try_process`](crate::engine::Task::try_process).
+    #[inline]
+    fn try_without_waiting(&mut self, raw: &RawRecord<'_>, acks: &mut AckTracker) -> Option<Attempt> {
+        let partition_state = &*self.partition_states[0];
+        partition_state.mark_handler_transition();
+        let attempt = self.task.try_process(raw, &mut self.task_state, acks);
+        partition_state.mark_handler_transition();
+        attempt
     }
 
     /// Processes a record until it succeeds or `on_error` applies.

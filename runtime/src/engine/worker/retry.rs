@@ -108,6 +108,7 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Records a success, which closes the circuit breaker.
+    #[inline]
     pub(super) fn succeeded(&mut self) {
         self.outage = None;
         if self.task_context.failure_router.as_ref().is_some_and(FailureRouter::succeeded) {

@@ -39,7 +39,7 @@ pub use collection::{Accumulator, Collection};
 pub use distinct::CountDistinct;
 pub(crate) use distinct::{DistinctLogs, LogPolicy};
 pub use number::{Number, OutOfRange};
-pub use partial::{PartialAverage, PartialDistinct};
+pub use partial::{PartialAverage, PartialDistinct, encoded_growth};
 pub use rank::Rank;
 pub use row_count::RowCount;
 pub use rows::{DistinctRows, Extreme, MaxOfRows, MinOfRows};

@@ -19,6 +19,11 @@ impl LocalTime {
     /// The local time of an instant.
     #[inline]
     pub(super) fn of(self, time: i64) -> i64 {
+        if self.transitions.is_empty() { time.saturating_sub(self.shift) } else { self.of_in_zone(time) }
+    }
+
+    #[inline(never)]
+    fn of_in_zone(self, time: i64) -> i64 {
         let passed = self.transitions.partition_point(|transition| start(*transition) <= time);
         let local = match self.transitions[..passed] {
             [.., previous, current] => time.saturating_add(offset(current)).max(start(current) + offset(previous) - 1),
@@ -31,7 +36,11 @@ impl LocalTime {
     #[inline]
     pub(super) fn instant(self, local: i64) -> i64 {
         let local = local.saturating_add(self.shift);
-        let Some((first, later)) = self.transitions.split_first() else { return local };
+        self.transitions.split_first().map_or(local, |(first, later)| self.instant_in_zone(local, first, later))
+    }
+
+    #[inline(never)]
+    fn instant_in_zone(self, local: i64, first: &Transition, later: &[Transition]) -> i64 {
         let mut passed = later.partition_point(|transition| start(*transition) + offset(*transition) <= local);
         // In a repeated hour, the earlier offset reaches the time first.
         if passed > 0 && local < start(later[passed - 1]) + offset(self.transitions[passed - 1]) {

@@ -42,6 +42,12 @@ pub trait PartialFunctions: Encode + Default + Send + Sync + 'static {
     /// Adds the accumulators of later records.
     fn merge(&mut self, later: Self);
 
+    /// The sum of [`encoded_growth`](super::aggregate::encoded_growth) over the accumulators, if it is implemented.
+    #[doc(hidden)]
+    fn growth(&self, _scratch: &mut Vec<u8>) -> Option<usize> {
+        None
+    }
+
     /// Decodes the accumulator of the function at a position of [`FUNCTIONS`](Self::FUNCTIONS).
     fn decode_function(&mut self, position: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError>;
 }
@@ -126,27 +132,23 @@ impl Output {
         (stage, grouping): (usize, Grouping),
         add: impl FnOnce(&mut P, i64),
     ) -> Result<(), HandlerError> {
-        // The accumulators are filled in place, because each move would copy hundreds of bytes.
         let time = self.time();
+        // Kafka replaces a timestamp of 0.
+        if self.writes_plain_records() || time <= 0 {
+            return self.send_whole(topic, key, value);
+        }
         let first = matches!(grouping, Grouping::Session { .. }).then_some(time);
-        let mut partial = Subtotal::Of(Partial { records: 1, first, functions: P::default() });
-        let Subtotal::Of(Partial { functions, .. }) = &mut partial else { unreachable!("it was just created") };
-        // Kafka replaces a timestamp of 0. A record whose argument panics must fail in the aggregation, as a plain record does.
-        if self.writes_plain_records() || time <= 0 || catch_unwind(AssertUnwindSafe(|| add(functions, time))).is_err()
-        {
-            return self.send(topic, key, value);
+        let empty = || Partial { records: 1, first, functions: P::default() };
+        // A record whose argument panics must fail in the aggregation, as a plain record does.
+        let fill = |it: &mut Partial<P>| catch_unwind(AssertUnwindSafe(|| add(&mut it.functions, time))).is_ok();
+        let has_earlier_windows = matches!(grouping, Grouping::Tumbling { .. }) && self.precedes_window_boundary(time);
+        let window_end = grouping.end(time).filter(|_| !has_earlier_windows);
+        let group = window_end.map(|window_end| Group { window_end, stage: Some(stage) });
+        if self.stage_partial((topic, key), group, (empty, fill))? {
+            Ok(())
+        } else {
+            self.send_whole(topic, key, value)
         }
-        self.stage(&topic.with_partials::<P>(), key, &partial)?;
-        if self.unstage_if_unfit() {
-            return self.send(topic, key, value);
-        }
-        if matches!(grouping, Grouping::Tumbling { .. }) && self.precedes_window_boundary(time) {
-            return Ok(());
-        }
-        if let (Some(window_end), Subtotal::Of(partial)) = (grouping.end(time), partial) {
-            self.hold(Group { window_end, stage: Some(stage) }, partial);
-        }
-        Ok(())
     }
 
     /// Writes a record to a repartition topic whose reader needs only the last record of each key, by event time. `stage` is
@@ -231,6 +233,13 @@ pub(crate) fn read_total<T: Total>(bytes: &[u8]) -> Option<T> {
 
 impl<P: PartialFunctions> Combinable for Partial<P> {
     const PREFIX_LENGTH: usize = MARK.len() + 1 + size_of::<u32>() * (1 + P::FUNCTIONS.len());
+    // The longest encoding for its size in memory is that of a UUID, with 37 bytes for 16.
+    const FIXED_SIZE: usize = Self::PREFIX_LENGTH + 3 * size_of::<Self>();
+
+    #[inline]
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        self.functions.growth(scratch)
+    }
 
     #[inline]
     fn merge(&mut self, later: Self) {

@@ -159,6 +159,17 @@ where
     /// As [`left`](Self::left), without copying records. Returns only the record's own matches, so a left or outer join
     /// must call [`over`](Self::over) first.
     pub fn join_left(&mut self, key: &K::Borrowed, time: i64, value: &L) -> Vec<Partner<R>> {
+        self.match_left(key, time, value).collect()
+    }
+
+    /// As [`join_left`](Self::join_left), without allocating a list.
+    #[inline]
+    pub fn match_left(
+        &mut self,
+        key: &K::Borrowed,
+        time: i64,
+        value: &L,
+    ) -> impl Iterator<Item = Partner<R>> + use<K, L, R> {
         self.clock.observe(time);
         let earliest = time.saturating_sub(self.within.before).max(self.right_open());
         self.was_late = time < self.left_open();
@@ -169,11 +180,22 @@ where
         } else if partners.is_empty() && self.left.emits_unmatched {
             partners.push(Partner { row: None, time });
         }
-        partners
+        partners.in_order()
     }
 
     /// As [`join_left`](Self::join_left), for a right record.
     pub fn join_right(&mut self, key: &K::Borrowed, time: i64, value: &R) -> Vec<Partner<L>> {
+        self.match_right(key, time, value).collect()
+    }
+
+    /// As [`join_right`](Self::join_right), without allocating a list.
+    #[inline]
+    pub fn match_right(
+        &mut self,
+        key: &K::Borrowed,
+        time: i64,
+        value: &R,
+    ) -> impl Iterator<Item = Partner<L>> + use<K, L, R> {
         self.clock.observe(time);
         let earliest = time.saturating_sub(self.within.after).max(self.left_open());
         self.was_late = time < self.right_open();
@@ -184,7 +206,7 @@ where
         } else if partners.is_empty() && self.right.emits_unmatched {
             partners.push(Partner { row: None, time });
         }
-        partners
+        partners.in_order()
     }
 
     /// Advances the stream time. Returns the unmatched records whose windows have closed, if the join type emits them, the earliest

@@ -66,6 +66,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     }
 
     /// Updates the value of a key, starting from the default. Returns it with the time of its latest change.
+    #[inline]
     pub fn update(&mut self, key: &K::Borrowed, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64)
     where
         V: Default,
@@ -113,6 +114,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     }
 }
 
+#[inline]
 pub(crate) fn written<'b, K: Key>(buffer: &'b mut Vec<u8>, key: &K::Borrowed) -> &'b [u8] {
     buffer.clear();
     K::write(key, buffer);

@@ -4,7 +4,8 @@
 //! records, its values are final, and they are removed. A window with more keys than the [limit](Store::limit) of the step is
 //! removed key by key, so the changelog always has exactly the keys whose results are still to be emitted.
 
-use std::collections::BTreeMap;
+mod open;
+
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -22,6 +23,7 @@ use crate::streams::state::keyed::{KeyedStore, Position};
 use crate::streams::state::store::{
     ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, UNLIMITED, Visitor,
 };
+use open::{OpenWindow, OpenWindows};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
 const CLOCK_WINDOW: i64 = i64::MIN;
@@ -31,8 +33,8 @@ pub struct Windows<K, V> {
     history: WindowHistory,
     /// Windows that close up to this stream time are closed, whatever the clock says. See [`Store::close_until`].
     closed_until: i64,
-    /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
-    open: BTreeMap<i64, KeyedStore<V>>,
+    /// The first of these windows may have closed already, if the limit has delayed their removal.
+    open: OpenWindows<V>,
     /// The files of the store if it is on disk, with a section for each window.
     disk: Option<Disk>,
     /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
@@ -48,16 +50,13 @@ pub struct Windows<K, V> {
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
-    /// The windows that the record in flight has changed.
-    touched: Vec<i64>,
     fingerprint: StateFingerprint,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 struct Closed<V> {
-    start: i64,
-    slots: KeyedStore<V>,
+    window: OpenWindow<V>,
     time: i64,
 }
 
@@ -80,7 +79,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         Self {
             history: WindowHistory::new(windows),
             closed_until: i64::MIN,
-            open: BTreeMap::new(),
+            open: OpenWindows::new(),
             disk: None,
             closed: Vec::new(),
             closed_before: 0,
@@ -89,7 +88,6 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
             limit: UNLIMITED,
             clock: Clock::default(),
             logged: i64::MIN,
-            touched: Vec::new(),
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             keys: PhantomData,
@@ -116,6 +114,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
+    #[inline]
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
         let now = self.clock.observe(time).max(self.closed_until);
         let grid = self.history.current.grid;
@@ -123,6 +122,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     /// Whether a window that contains this event time has closed.
+    #[inline]
     pub fn has_closed(&self, time: i64) -> bool {
         let (grid, now) = (self.history.current.grid, self.clock.now().max(self.closed_until));
         time < now.saturating_sub(grid.windows.grace)
@@ -131,18 +131,28 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
     /// change.
+    #[inline]
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
-        let start = window.start.0;
-        self.touch(start);
-        let slots =
-            self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
-        slots.update(written::<K>(&mut self.key, key), time, change)
+        let index = self.open.find(window.start.0).unwrap_or_else(|_| self.add_window(window.start.0, 0));
+        self.open.touch(index).update(written::<K>(&mut self.key, key), time, change)
     }
 
     /// Removes the value of a key from an open window, and returns it.
     pub fn remove(&mut self, key: &K::Borrowed, window: Window, time: i64) -> Option<V> {
-        self.touch(window.start.0);
-        self.open.get_mut(&window.start.0)?.replace(written::<K>(&mut self.key, key), time, None).cloned()
+        let index = self.open.find(window.start.0).ok()?;
+        self.open.touch(index).replace(written::<K>(&mut self.key, key), time, None).cloned()
+    }
+
+    /// Adds a window, and returns its index. `len` is the number of keys that it already has on disk.
+    #[inline(never)]
+    fn add_window(&mut self, start: i64, len: usize) -> usize {
+        let slots = match &self.disk {
+            Some(disk) => {
+                KeyedStore::on(disk.section(&[ENTRIES]).section(&disk::sortable(start)), len, self.fingerprint)
+            }
+            None => KeyedStore::new(self.fingerprint),
+        };
+        self.open.insert(OpenWindow::new(start, self.history.close_time(start), slots))
     }
 
     /// Advances the stream time without a record.
@@ -151,18 +161,23 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     /// The next final value of the windows that the record in flight has closed.
+    #[inline]
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
+        if self.next_window < self.closed.len() || self.is_first_expired() { self.find_final() } else { None }
+    }
+
+    fn find_final(&mut self) -> Option<Final<K::Value, V>> {
         loop {
             let (start, key, value, time) = if let Some(closed) = self.closed.get(self.next_window) {
-                let entry = |key: &[u8], value: &V, time| (closed.start, K::read(key), value.clone(), time);
-                let Some(entry) = closed.slots.next(&mut self.next, entry) else {
+                let entry = |key: &[u8], value: &V, time| (closed.window.start, K::read(key), value.clone(), time);
+                let Some(entry) = closed.window.slots.next(&mut self.next, entry) else {
                     (self.next_window, self.next) = (self.next_window + 1, Position::default());
                     continue;
                 };
                 entry
             } else {
-                let start = self.first_expired()?;
-                let Some((key, value, time)) = self.close_or_pop(start) else { continue };
+                let start = self.first_start().filter(|_| self.is_first_expired())?;
+                let Some((key, value, time)) = self.close_or_pop() else { continue };
                 (start, K::read(&key), value, time)
             };
             if let Some(key) = key {
@@ -174,95 +189,95 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// The start of the first window that has not been removed.
     pub(super) fn first_start(&self) -> Option<i64> {
-        self.open.keys().next().copied()
+        self.open.windows.front().map(|first| first.start)
     }
 
-    /// The start of the first window, if that window has closed and the limit is not exhausted.
+    /// Whether the first window has closed, and the limit is not exhausted.
     #[inline]
-    fn first_expired(&self) -> Option<i64> {
-        self.first_start().filter(|start| self.limit > 0 && self.is_over(*start))
+    fn is_first_expired(&self) -> bool {
+        self.open.windows.front().is_some_and(|first| self.is_over(first) && self.limit > 0)
     }
 
-    fn is_over(&self, start: i64) -> bool {
-        self.history.close_time(start) <= self.clock.now().max(self.closed_until)
+    #[inline]
+    fn is_over(&self, window: &OpenWindow<V>) -> bool {
+        window.close_time <= self.clock.now().max(self.closed_until)
     }
 
     /// The windows that accept records.
-    fn accepting(&self) -> impl Iterator<Item = (&i64, &KeyedStore<V>)> {
-        self.open.iter().skip_while(|(start, _)| self.is_over(**start))
+    fn accepting(&self) -> impl Iterator<Item = &OpenWindow<V>> {
+        self.open.windows.iter().skip_while(|window| self.is_over(window))
     }
 
-    /// Moves a window to `closed` if the limit allows. Otherwise removes and returns one key, with its value and time.
-    fn close_or_pop(&mut self, start: i64) -> Option<(Vec<u8>, V, i64)> {
-        let (slots, time) = (self.open.get_mut(&start)?, self.clock.now());
-        if slots.len() > self.limit
-            && let Some(entry) = slots.pop(&mut self.next, time)
+    /// Moves the first window to `closed` if the limit allows. Otherwise removes and returns one key, with its value and time.
+    fn close_or_pop(&mut self) -> Option<(Vec<u8>, V, i64)> {
+        let time = self.clock.now();
+        if self.open.windows.front()?.slots.len() > self.limit
+            && let Some(entry) = self.open.touch(0).pop(&mut self.next, time)
         {
             self.limit -= 1;
-            self.touch(start);
             return Some(entry);
         }
-        let slots = self.open.remove(&start)?;
-        (self.limit, self.next) = (self.limit.saturating_sub(slots.len()), Position::default());
-        self.closed.push(Closed { start, slots, time });
+        let window = self.open.windows.pop_front()?;
+        (self.limit, self.next) = (self.limit.saturating_sub(window.slots.len()), Position::default());
+        self.closed.push(Closed { window, time });
         None
     }
 
-    fn touch(&mut self, start: i64) {
-        if self.touched.last() != Some(&start) {
-            self.touched.push(start);
+    /// Removes the windows that have closed, as far as the limit allows.
+    #[inline(never)]
+    fn remove_expired(&mut self) {
+        while self.is_first_expired() {
+            if self.next_window < self.closed.len() {
+                (self.next_window, self.next) = (self.closed.len(), Position::default());
+            }
+            self.close_or_pop();
         }
     }
 
     /// Resets the cursor of `next_final` when the record in flight ends.
+    #[inline]
     fn rewind(&mut self) {
+        self.open.end_record();
         (self.closed_before, self.next_window, self.next) = (self.closed.len(), self.closed.len(), Position::default());
     }
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windows<K, V> {
     fn keep(&mut self) {
-        while let Some(start) = self.first_expired() {
-            if self.next_window < self.closed.len() {
-                (self.next_window, self.next) = (self.closed.len(), Position::default());
-            }
-            self.close_or_pop(start);
-        }
-        for start in self.touched.drain(..) {
-            if let Some(slots) = self.open.get_mut(&start) {
-                slots.keep();
-            }
+        if self.is_first_expired() {
+            self.remove_expired();
         }
         self.clock.commit();
         self.rewind();
     }
 
     fn undo(&mut self) {
-        self.open.extend(self.closed.drain(self.closed_before..).map(|closed| (closed.start, closed.slots)));
-        for start in self.touched.drain(..) {
-            if let Some(slots) = self.open.get_mut(&start) {
-                slots.undo();
-            }
+        for closed in self.closed.drain(self.closed_before..) {
+            self.open.insert(closed.window);
         }
+        self.open.each_touched(|_, slots| slots.undo());
         self.clock.rollback();
         self.rewind();
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        let expired = self.first_expired();
+        let is_first_expired = self.is_first_expired();
         let (full_key, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
-        for (start, slots) in &mut self.open {
+        for OpenWindow { start, slots, .. } in &mut self.open.windows {
+            slots.keep();
             cached_bytes += slots.write_changes(&mut |key, value, time| {
                 logged = logged.max(time);
                 sink(in_window(full_key, key, *start), value, time);
             });
         }
         if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
-            self.open.values_mut().for_each(KeyedStore::empty_cache);
+            self.open.windows.iter_mut().for_each(|window| window.slots.empty_cache());
         }
         // Empty the cache of a window that is being removed, or each step would sort its cached keys.
-        expired.and_then(|start| self.open.get_mut(&start)).into_iter().for_each(KeyedStore::empty_cache);
-        for Closed { start, slots, time } in self.closed.drain(..) {
+        if let Some(first) = self.open.windows.front_mut().filter(|_| is_first_expired) {
+            first.slots.empty_cache();
+        }
+        for Closed { window: OpenWindow { start, slots, .. }, time } in self.closed.drain(..) {
             slots.delete(|key| sink(in_window(full_key, key, start), None, time));
         }
         (self.closed_before, self.next_window) = (0, 0);
@@ -274,15 +289,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        for start in &self.touched {
-            if let Some(slots) = self.open.get_mut(start) {
-                slots.uncommitted(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
-            }
-        }
+        self.open.each_touched(|start, slots| {
+            slots.uncommitted(&mut |key, value, time| sink(in_window(&mut self.key, key, start), value, time));
+        });
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        for (start, slots) in &mut self.open {
+        for OpenWindow { start, slots, .. } in &mut self.open.windows {
             slots.all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
         }
         sink(in_window(&mut self.key, &[], CLOCK_WINDOW), None, self.clock.now());
@@ -293,23 +306,22 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         let start = i64::from_be_bytes(*start);
         self.clock.restore(time);
         self.logged = self.logged.max(time);
-        let slots =
-            self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
+        let index = self.open.find(start).unwrap_or_else(|_| self.add_window(start, 0));
+        let slots = &mut self.open.windows[index].slots;
         let restored = slots.restore(key, value, time);
         if slots.is_empty() {
-            self.open.remove(&start);
+            self.open.windows.remove(index);
         }
         restored
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         let sizes: Vec<(i64, i64)> = disk.summary(self.fingerprint)?.unwrap_or_default();
-        for (start, len) in sizes {
-            let len = len.try_into().map_err(|_| IncompatibleState)?;
-            self.open.insert(start, window_store(Some(&disk), start, len, self.fingerprint));
-        }
         self.disk = Some(disk);
-        self.open.values().take(1).try_for_each(KeyedStore::check_first_value)
+        for (start, len) in sizes {
+            self.add_window(start, len.try_into().map_err(|_| IncompatibleState)?);
+        }
+        self.open.windows.front().map_or(Ok(()), |first| first.slots.check_first_value())
     }
 
     fn key_layout(&self) -> Option<KeyLayout> {
@@ -318,7 +330,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn checkpoint(&mut self) {
         if let Some(disk) = &self.disk {
-            let sizes = self.open.iter().map(|(start, slots)| (*start, i64::try_from(slots.len()).unwrap_or(i64::MAX)));
+            let sizes =
+                self.open.windows.iter().map(|it| (it.start, i64::try_from(it.slots.len()).unwrap_or(i64::MAX)));
             disk.write_summary(self.fingerprint, &sizes.filter(|(_, len)| *len > 0).collect::<Vec<_>>());
         }
     }
@@ -342,6 +355,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn set_earlier_windows(&mut self, earlier: &[EarlierWindows]) {
         self.history.set_earlier(earlier);
+        self.open.windows.iter_mut().for_each(|window| window.close_time = self.history.close_time(window.start));
     }
 
     fn window_fingerprint(&self) -> Option<u32> {
@@ -349,8 +363,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn due(&self) -> Option<i64> {
-        let (start, _) = self.open.iter().find(|(_, slots)| !slots.is_empty())?;
-        let due = self.history.close_time(*start);
+        let due = self.open.windows.iter().find(|window| !window.slots.is_empty())?.close_time;
         Some(if due <= self.closed_until { due.min(self.clock.now()) } else { due })
     }
 
@@ -359,7 +372,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn len(&self) -> usize {
-        self.open.values().map(KeyedStore::len).sum()
+        self.open.windows.iter().map(|window| window.slots.len()).sum()
     }
 }
 
@@ -369,28 +382,15 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
     type Span = Window;
 
     fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
-        for (start, slots) in self.accepting() {
+        for OpenWindow { start, slots, .. } in self.accepting() {
             slots.each(|key, _| visit(key, self.history.starting(*start)));
         }
     }
 
     fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
-        for (start, slots) in self.accepting() {
+        for OpenWindow { start, slots, .. } in self.accepting() {
             slots.peek(key, |value, time| visit(self.history.starting(*start), Some(value), time));
         }
-    }
-}
-
-/// Creates the store of one window. `len` is the number of keys that it already has on disk.
-fn window_store<V: Encode + Decode + Clone>(
-    disk: Option<&Disk>,
-    start: i64,
-    len: usize,
-    fingerprint: StateFingerprint,
-) -> KeyedStore<V> {
-    match disk {
-        Some(disk) => KeyedStore::on(disk.section(&[ENTRIES]).section(&disk::sortable(start)), len, fingerprint),
-        None => KeyedStore::new(fingerprint),
     }
 }
 
@@ -404,6 +404,9 @@ fn in_window<'b>(buffer: &'b mut Vec<u8>, key: &[u8], start: i64) -> &'b [u8] {
 
 impl<K, V> fmt::Debug for Windows<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Windows").field("open", &self.open.len()).field("clock", &self.clock).finish_non_exhaustive()
+        f.debug_struct("Windows")
+            .field("open", &self.open.windows.len())
+            .field("clock", &self.clock)
+            .finish_non_exhaustive()
     }
 }

@@ -5,6 +5,7 @@ use std::hash::BuildHasher as _;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::small_key::SmallKey;
+use crate::record::bytes::is_same_key;
 
 /// The id of a key, valid while the key is referenced.
 pub(crate) type KeyId = u32;
@@ -25,9 +26,10 @@ struct InternedKey {
 }
 
 impl KeyInterner {
+    #[inline]
     pub(crate) fn find(&self, key: &[u8]) -> Option<KeyId> {
         let hash = self.hasher.hash_one(key);
-        self.ids.find(hash, |key_id| *self.keys[*key_id as usize].key == *key).copied()
+        self.ids.find(hash, |key_id| is_same_key(&self.keys[*key_id as usize].key, key)).copied()
     }
 
     pub(crate) fn key(&self, key_id: KeyId) -> &[u8] {
@@ -35,6 +37,7 @@ impl KeyInterner {
     }
 
     /// Returns the id of a key, and increments its reference count.
+    #[inline]
     pub(crate) fn take(&mut self, key: &[u8]) -> KeyId {
         let key_id = self.find(key).unwrap_or_else(|| self.add(key));
         self.keys[key_id as usize].uses += 1;
@@ -42,6 +45,7 @@ impl KeyInterner {
     }
 
     /// Decrements the reference count. The id is freed when it reaches zero.
+    #[inline]
     pub(crate) fn release(&mut self, key_id: KeyId) {
         let name = &mut self.keys[key_id as usize];
         name.uses -= 1;

@@ -97,7 +97,9 @@ impl JoinBuffer {
     }
 
     /// As [`push`](Self::push), for a matched row that will probably expire within a few records.
-    pub(crate) fn push_short_lived(&mut self, key: &[u8], time: i64, value: &[u8]) {
+    /// It may replace `value` with another buffer.
+    #[inline]
+    pub(crate) fn push_short_lived(&mut self, key: &[u8], time: i64, value: &mut Vec<u8>) {
         if !self.staged.push(key, time, value) {
             self.push(key, time, true, value);
         }
@@ -144,12 +146,19 @@ impl JoinBuffer {
     }
 
     /// Removes the rows before `horizon`, a page at a time. This cannot be rolled back.
+    #[inline]
     pub(crate) fn expire(&mut self, horizon: i64) {
+        if self.rows.has_row_before(horizon) {
+            self.expire_pages(horizon);
+        }
+        self.limit -= self.staged.expire(horizon, self.limit);
+    }
+
+    fn expire_pages(&mut self, horizon: i64) {
         while let Some((key, first, ())) = self.earliest(horizon, |_| ()) {
             let note = |position, status| self.removed.extend((status != Status::New).then(|| (key.clone(), position)));
             self.limit -= self.rows.expire((&key, first), horizon, self.limit, note);
         }
-        self.limit -= self.staged.expire(horizon, self.limit);
     }
 
     /// The earliest row, if it is before `horizon` and the limit allows its removal.
@@ -164,6 +173,7 @@ impl JoinBuffer {
         Some((key, position, row))
     }
 
+    #[inline]
     pub(crate) fn commit(&mut self) {
         self.staged.commit();
         self.undo_log.clear();

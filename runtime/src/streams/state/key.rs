@@ -44,6 +44,7 @@ impl Key for Nothing {
 impl Key for Bytes {
     const KIND: Kind = Kind::Bytes;
 
+    #[inline]
     fn write(key: &[u8], out: &mut Vec<u8>) {
         out.extend_from_slice(key);
     }
@@ -56,6 +57,7 @@ impl Key for Bytes {
 impl Key for Utf8 {
     const KIND: Kind = Kind::Text;
 
+    #[inline]
     fn write(key: &str, out: &mut Vec<u8>) {
         out.extend_from_slice(key.as_bytes());
     }
@@ -68,6 +70,7 @@ impl Key for Utf8 {
 impl Key for Int {
     const KIND: Kind = Kind::Int;
 
+    #[inline]
     fn write(key: &i32, out: &mut Vec<u8>) {
         out.extend_from_slice(&key.to_be_bytes());
     }
@@ -80,6 +83,7 @@ impl Key for Int {
 impl Key for Long {
     const KIND: Kind = Kind::Long;
 
+    #[inline]
     fn write(key: &i64, out: &mut Vec<u8>) {
         out.extend_from_slice(&key.to_be_bytes());
     }

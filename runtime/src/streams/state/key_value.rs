@@ -9,6 +9,7 @@ use hashbrown::HashTable;
 
 use super::small_key::SmallKey;
 use super::tag::{Tags, hash};
+use crate::record::bytes::is_same_key;
 
 type SlotIndex = u32;
 
@@ -86,6 +87,7 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Updates the value of a key, calling `first` if there is none. The timestamp becomes the later of the old
     /// timestamp and `time`.
+    #[inline]
     pub(crate) fn update(
         &mut self,
         key: &[u8],
@@ -129,6 +131,7 @@ impl<V: Clone> KeyValueStore<V> {
         self.undo_log.last()?.1.as_ref()
     }
 
+    #[inline]
     pub(crate) fn commit(&mut self) {
         self.undo_log.clear();
         self.changed_before = self.changed.len();
@@ -236,17 +239,22 @@ impl<V: Clone> KeyValueStore<V> {
         self.find_tagged(self.tags.of(key), key)
     }
 
+    #[inline]
     fn find_tagged(&self, tag: u32, key: &[u8]) -> Option<SlotIndex> {
-        let is_it = |(other, slot_id): &(u32, SlotIndex)| *other == tag && *self.slots[*slot_id as usize].key == *key;
+        let is_it =
+            |(other, slot_id): &(u32, SlotIndex)| *other == tag && is_same_key(&self.slots[*slot_id as usize].key, key);
         self.by_tag.find(hash(tag), is_it).map(|(_, slot_id)| *slot_id)
     }
 
     /// The slot of a key, which is allocated if necessary.
+    #[inline]
     fn slot_id(&mut self, key: &[u8]) -> SlotIndex {
         let tag = self.tags.of(key);
-        if let Some(slot_id) = self.find_tagged(tag, key) {
-            return slot_id;
-        }
+        self.find_tagged(tag, key).unwrap_or_else(|| self.allocate(tag, key))
+    }
+
+    #[inline(never)]
+    fn allocate(&mut self, tag: u32, key: &[u8]) -> SlotIndex {
         let slot = Slot { key: key.into(), value: None, time: i64::MIN, is_changed: false, is_logged: false };
         let slot_id = match self.free.pop() {
             Some(slot_id) => {
@@ -262,6 +270,7 @@ impl<V: Clone> KeyValueStore<V> {
         slot_id
     }
 
+    #[inline]
     fn touch(&mut self, slot_id: SlotIndex) {
         let slot = &mut self.slots[slot_id as usize];
         if !slot.is_changed {

@@ -257,6 +257,13 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
     /// Loads a key from the disk, unless it is cached, or all keys are.
     #[inline]
     fn fetch(&mut self, key: &[u8]) {
+        if self.backing.is_some() {
+            self.fetch_from_disk(key);
+        }
+    }
+
+    #[inline(never)]
+    fn fetch_from_disk(&mut self, key: &[u8]) {
         if let Some(backing) = &mut self.backing
             && backing.uncached > 0
             && !self.cache.has(key)
@@ -268,6 +275,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
 }
 
 impl<V: Encode + Decode + Clone + Send + Sync> Store for KeyedStore<V> {
+    #[inline]
     fn keep(&mut self) {
         self.cache.commit();
     }

@@ -93,7 +93,7 @@ impl Queued {
                 size_of::<OwnedRecord>() + length(&record.key) + length(&record.value) + headers
             }
             Payload::Packed(pack, _) => size_of::<ConsumedPack>() + pack.records.size(),
-            Payload::None | Payload::Fetched(..) => 0,
+            Payload::None | Payload::Fetched(..) | Payload::InRun(..) => 0,
         };
         size_of::<Self>() + payload
     }

@@ -10,9 +10,9 @@ use super::catch_up::{CatchUp, Settled};
 use super::plan::InputPlan;
 use super::recency::Recency;
 use super::skew::SkewGuard;
-use crate::engine::Failure;
-use crate::engine::queue::merged::{Item, Kind, Payload};
+use crate::engine::queue::merged::{Item, Kind, MergedBatch, Payload};
 use crate::engine::queue::{RecordQueue, Records};
+use crate::engine::{Failure, RawRecord};
 use crate::record::time::EventTimeLimit;
 
 const BATCH_SIZE: usize = 256;
@@ -61,7 +61,25 @@ pub(super) struct Head {
     /// `UNKNOWN` for an item that is released at once and advances no watermark.
     pub(super) time: i64,
     pub(super) offset: i64,
-    kind: Kind,
+    kind: HeadKind,
+}
+
+/// The [kinds](Kind) of items that a direct input has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum HeadKind {
+    Direct,
+    End,
+    Probe,
+}
+
+/// Where a run of records ends.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RunLimits {
+    /// The latest event time, and the offset after the last record.
+    pub(super) time: i64,
+    pub(super) end: i64,
+    /// The number of items at which the batch is full.
+    pub(super) items: usize,
 }
 
 impl Direct {
@@ -106,7 +124,7 @@ impl Direct {
         let Some((first, _)) = self.deferred.front() else { return self.head };
         match self.head {
             // A probe or an error has to be handled before the next time is known.
-            Some(head) if head.kind == Kind::Probe || head.offset < 0 => Some(head),
+            Some(head) if head.kind == HeadKind::Probe || head.offset < 0 => Some(head),
             Some(next) => Some(Head { time: first.time.min(next.time.max(self.latest_row)), ..*first }),
             None => (!self.needs_records() || self.is_last(first)).then_some(*first),
         }
@@ -146,8 +164,12 @@ impl Direct {
         self.catch_up.reached().filter(|settled| settled.covers(self.input, self.recency.active_until))
     }
 
-    /// Finds the next item, if one has arrived.
     #[inline]
+    pub(super) fn has_deferred(&self) -> bool {
+        !self.deferred.is_empty()
+    }
+
+    /// Finds the next item, if one has arrived.
     pub(super) fn refill(&mut self, plan: &InputPlan) {
         while self.needs_records() {
             if self.index >= self.records.len() {
@@ -168,7 +190,7 @@ impl Direct {
                     self.reach_end(end, plan);
                 }
                 // Release the error as an item, so that the worker reports it.
-                Some(Err(_)) => self.head = Some(Head { time: UNKNOWN, offset: -1, kind: Kind::Direct }),
+                Some(Err(_)) => self.head = Some(Head { time: UNKNOWN, offset: -1, kind: HeadKind::Direct }),
                 None => {
                     match self.record_queue.stored_end() {
                         Some(end) => self.reach_end(end, plan),
@@ -184,20 +206,17 @@ impl Direct {
     fn receive(&mut self, offset: i64, found: Result<Option<i64>, Failure>, is_tombstone: bool) {
         self.is_at_end = false;
         if matches!(found, Err(Failure::UnknownSchema { .. })) && !self.is_probed {
-            self.head = Some(Head { time: UNKNOWN, offset, kind: Kind::Probe });
+            self.head = Some(Head { time: UNKNOWN, offset, kind: HeadKind::Probe });
             return;
         }
         self.is_probed = false;
-        // A time far in the future would hold back the rest of the partition, or close every window.
-        let time = found.ok().flatten().filter(|time| self.horizon.allows(*time));
-        let written_by = self.settled.as_ref().and_then(|settled| settled.written_by(self.input, offset));
-        let time = time.map_or(UNKNOWN, |time| self.skew.admit(time, written_by));
+        let time = self.admit(offset, found.ok().flatten());
         // A record without a time must not overtake the deferred records.
         let bound = match time {
             UNKNOWN => self.deferred.back().map(|(last, _)| last.time),
             _ => Some(time).filter(|_| is_tombstone || self.skew.needs_time),
         };
-        let head = Head { time: bound.unwrap_or(time), offset, kind: Kind::Direct };
+        let head = Head { time: bound.unwrap_or(time), offset, kind: HeadKind::Direct };
         if bound.is_some() {
             self.deferred.push_back((head, Payload::Fetched(Arc::clone(&self.records), self.index)));
             self.index += 1;
@@ -211,6 +230,15 @@ impl Direct {
         } else {
             self.head = Some(head);
         }
+    }
+
+    /// The time to which a record with this event time advances the partition.
+    #[inline]
+    fn admit(&mut self, offset: i64, time: Option<i64>) -> i64 {
+        // A time far in the future would hold back the rest of the partition, or close every window.
+        let time = time.filter(|time| self.horizon.allows(*time));
+        let written_by = self.settled.as_ref().and_then(|settled| settled.written_by(self.input, offset));
+        time.map_or(UNKNOWN, |time| self.skew.admit(time, written_by))
     }
 
     /// Resets the offsets if the log has been truncated, because no snapshot would reach the old offsets.
@@ -227,7 +255,7 @@ impl Direct {
         end.into_iter().for_each(|end| self.note_offset(end));
         (self.is_at_end, self.end) = (true, end);
         let end = end.filter(|end| plan.is_reported && self.deferred.is_empty() && self.position != Some(*end));
-        self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: Kind::End });
+        self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: HeadKind::End });
     }
 
     /// Compares the read position with the snapshots. The client reports the end of a partition only once, and a
@@ -245,18 +273,18 @@ impl Direct {
     #[inline]
     pub(super) fn pop(&mut self, plan: &InputPlan) -> Option<Item> {
         let Head { time, offset, kind } = self.head()?;
-        let mut resume = offset + i64::from(kind == Kind::Direct);
+        let mut resume = offset + i64::from(kind == HeadKind::Direct);
         let payload = if let Some((_, payload)) = self.deferred.pop_front_if(|(first, _)| first.offset == offset) {
             payload
         } else {
             // A probe overtakes the deferred records, so the committed offset must stay before them.
             resume = self.deferred.front().map_or(resume, |(first, _)| resume.min(first.offset));
             let payload = match kind {
-                Kind::End => Payload::None,
+                HeadKind::End => Payload::None,
                 _ => Payload::Fetched(Arc::clone(&self.records), self.index),
             };
-            (self.head, self.is_probed, self.latest_row) = (None, kind == Kind::Probe, self.latest_row.max(time));
-            self.index += usize::from(kind == Kind::Direct);
+            (self.head, self.is_probed, self.latest_row) = (None, kind == HeadKind::Probe, self.latest_row.max(time));
+            self.index += usize::from(kind == HeadKind::Direct);
             payload
         };
         if payload.continues_pack() {
@@ -269,10 +297,49 @@ impl Direct {
             self.recency.advance(offset, time > self.latest);
             self.latest = self.latest.max(time);
         }
-        if self.is_at_end && self.head.is_none() && kind == Kind::Direct && offset >= 0 {
+        if self.is_at_end && self.head.is_none() && kind == HeadKind::Direct && offset >= 0 {
             self.reach_end(self.end, plan);
         }
+        let kind = match kind {
+            HeadKind::Direct => Kind::Direct,
+            HeadKind::End => Kind::End,
+            HeadKind::Probe => Kind::Probe,
+        };
         Some(Item { input: self.input, payload, kind, offset, time, resume })
+    }
+
+    /// Takes the next records that have an event time and are within the limits, and finds the item after them. Returns
+    /// whether there were any. No record may be deferred.
+    pub(super) fn pop_run(&mut self, plan: &InputPlan, limits: RunLimits, to: (&mut MergedBatch, usize)) -> bool {
+        let ((batch, first_bound), records) = (to, Arc::clone(&self.records));
+        let (run, before) = (batch.runs.len(), batch.len());
+        while let Some(Head { time, offset, kind: HeadKind::Direct }) = self.head
+            && (time != UNKNOWN && time <= limits.time && offset < limits.end && batch.len() < limits.items)
+        {
+            let (resume, payload) =
+                (offset + i64::from(!records.continues_pack(self.index)), Payload::InRun(run, self.index));
+            batch
+                .items
+                .push((Item { input: self.input, payload, kind: Kind::Direct, offset, time, resume }, first_bound));
+            self.recency.advance(offset, time > self.latest);
+            (self.latest, self.latest_row) = (self.latest.max(time), self.latest_row.max(time));
+            (self.position, self.head, self.index) = (Some(resume), None, self.index + 1);
+            // Most records are next at once, and at their timestamps.
+            if plan.extractor.is_none()
+                && !self.skew.needs_time
+                && let Some(Ok(RawRecord { offset, timestamp: Some(timestamp), .. })) = records.get(self.index)
+                && offset >= self.recency.active_until
+            {
+                self.head = Some(Head { time: self.admit(offset, Some(timestamp)), offset, kind: HeadKind::Direct });
+                continue;
+            }
+            self.refill(plan);
+            if self.has_deferred() || !Arc::ptr_eq(&records, &self.records) {
+                break;
+            }
+        }
+        batch.runs.extend((batch.len() > before).then_some(records));
+        batch.len() > before
     }
 
     /// Whether an item of this event time would advance the partition.

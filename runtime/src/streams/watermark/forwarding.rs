@@ -6,6 +6,7 @@ use super::plan::Plan;
 use super::sequencer::Sequencer;
 use super::tracker::Tracker;
 use crate::client::producer::AckTracker;
+use crate::engine::failure::Attempt;
 use crate::engine::output::Output;
 use crate::engine::queue::merged::{Kind, Sequenced};
 use crate::engine::queue::{RecordQueue, Records};
@@ -36,6 +37,15 @@ impl Forwarding {
         let plan = Plan::new(&resources.ends.declared, std::slice::from_ref(&source.schemas), &[], &[]);
         if plan.has_shuffles() { Arc::new(Self { source, plan: Arc::new(plan), resources }) } else { Arc::new(source) }
     }
+
+    /// Passes a record through the stages, and stamps their output.
+    #[inline]
+    fn apply(&self, raw: &RawRecord<'_>, output: &mut Output, tracker: &mut Tracker) -> Attempt {
+        self.source.apply(raw, output)?;
+        output.inherit_timestamp(raw);
+        tracker.set_item_targets(raw, super::UNKNOWN);
+        tracker.stamp(0, output).map_err(Failure::of_handler)
+    }
 }
 
 impl Task for Forwarding {
@@ -62,6 +72,20 @@ impl Task for Forwarding {
     }
 
     #[inline]
+    fn try_process(&self, raw: &RawRecord<'_>, state: &mut ForwardingState, acks: &mut AckTracker) -> Option<Attempt> {
+        let (output, tracker) = (&mut state.output, state.tracker.as_mut()?);
+        if !raw.is_record() || output.enrichment.is_used() {
+            return None;
+        }
+        if let Err(failure) = self.apply(raw, output, tracker) {
+            return Some(Err(failure));
+        }
+        output.try_write(raw, acks)?;
+        output.count_drops(&self.source.resources.metrics);
+        tracker.commit_progress();
+        Some(Ok(()))
+    }
+
     async fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -85,13 +109,12 @@ impl Task for Forwarding {
             }
             return tracker.probe(raw);
         }
-        if output.enrichment.needs_calls() {
-            Box::pin(output.enrichment.wait(raw, &self.source.schemas)).await?;
+        if !output.take_unwritten() {
+            if output.enrichment.needs_calls() {
+                Box::pin(output.enrichment.wait(raw, &self.source.schemas)).await?;
+            }
+            self.apply(raw, output, tracker)?;
         }
-        self.source.apply(raw, output)?;
-        output.inherit_timestamp(raw);
-        tracker.set_item_targets(raw, super::UNKNOWN);
-        tracker.stamp(0, output).map_err(Failure::Handler)?;
         if output.needs_write() {
             output.write(Some(raw), acks).await?;
         }

@@ -195,6 +195,8 @@ pub(crate) struct Plan {
     /// The stages in flow order.
     pub(super) stages: Vec<StagePlan>,
     pub(super) outputs: Vec<OutputPlan>,
+    /// Whether all stages and outputs depend on all inputs.
+    pub(super) has_one_target: bool,
     /// The idle timeout in milliseconds, or 0.
     pub(super) idle: i64,
 }
@@ -314,7 +316,9 @@ impl Plan {
             }
         };
         let inputs = inputs.iter().enumerate().map(input).collect();
-        Self { inputs, stages, outputs, idle: 0 }
+        let mut upstreams = stages.iter().map(|it| &it.upstream).chain(outputs.iter().map(|it| &it.upstream));
+        let has_one_target = upstreams.all(|upstream| (0..topics.len()).all(|input| upstream.inputs.contains(&input)));
+        Self { inputs, stages, outputs, has_one_target, idle: 0 }
     }
 
     pub(crate) fn with_idle_timeout(self, timeout: Option<Duration>) -> Self {

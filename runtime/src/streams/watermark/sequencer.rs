@@ -5,11 +5,13 @@
 //!
 //! * `completion`: how far the task has processed all its sources, which its markers report.
 //! * `idle`: whether the task is idle, and how its watermarks then advance.
+//! * `runs`: releases consecutive records of one input together.
 //! * `savepoint`: stops the sources at an event time.
 //! * `waits`: reports what the task waits for.
 
 mod completion;
 mod idle;
+mod runs;
 mod savepoint;
 mod waits;
 
@@ -237,11 +239,17 @@ impl Sequencer {
         if self.snapshot.is_none() {
             return direct.is_at_end;
         }
+        self.is_settled(candidate, input, self.overtaken_in(input, direct))
+    }
+
+    /// The snapshot whose settled records may overtake a direct input that has no next record.
+    #[inline]
+    fn overtaken_in<'d>(&self, input: usize, direct: &'d Direct) -> Option<&'d Settled> {
         // A stream blocks the other inputs until it is idle. A table only has to catch up with a snapshot: its rows can
         // have any time, so a busy table would block them forever.
         let plan = &self.plan.inputs[input];
         let yields = plan.is_table || (plan.feeds_table && !plan.has_clock);
-        self.is_settled(candidate, input, if yields { direct.catch_up.reached() } else { direct.idle_in() })
+        if yields { direct.catch_up.reached() } else { direct.idle_in() }
     }
 
     #[inline]
@@ -350,13 +358,15 @@ impl MergedInputs for Sequencer {
         }
         let is_tracked = self.plan.is_tracked();
         if self.has_items() {
-            let expected = limit.min(MAX_RECORDS);
-            batch.items.reserve(expected);
-            batch.bounds.reserve(if is_tracked { expected * self.inputs.len() } else { 0 });
+            batch.items.reserve(limit.min(MAX_RECORDS));
         }
         while batch.len() < limit
             && let Some(next) = self.next()
         {
+            if self.release_run(next.input, limit, &mut batch) {
+                continue;
+            }
+            let first_bound = batch.bounds.len();
             if is_tracked {
                 batch.bounds.extend((0..self.inputs.len()).map(|input| self.bound(input, &next)));
             }
@@ -368,8 +378,8 @@ impl MergedInputs for Sequencer {
                 (Reader::Shuffled(shuffled), _) => shuffled.pop(),
             };
             batch.has_source_progress |= plan.advances_time && item.as_ref().is_some_and(Item::is_source_progress);
-            batch.items.extend(item);
-            if batch.items.last().is_some_and(|item| item.kind == Kind::Probe) {
+            batch.items.extend(item.map(|item| (item, first_bound)));
+            if batch.items.last().is_some_and(|(item, _)| matches!(item.kind, Kind::Probe)) {
                 break;
             }
             if let Reader::Direct(direct) = &mut self.inputs[next.input].reader {

@@ -120,7 +120,7 @@ impl Flow {
         for task in tasks {
             let (sequencer, tracker) = &mut self.tasks[task];
             let (batch, mut state) = (sequencer.take(usize::MAX), AnyState::stateless());
-            for (raw, item) in (0..batch.len()).filter_map(|index| batch.get(index)?.ok()).zip(&batch.items) {
+            for (raw, (item, _)) in (0..batch.len()).filter_map(|index| batch.get(index)?.ok()).zip(&batch.items) {
                 tracker.set_item_targets(&raw, UNKNOWN);
                 tracker.stamp(0, &mut Output::new(None)).expect("there is no output");
                 tracker.commit(&mut state);

@@ -20,10 +20,11 @@ use super::ends::{Ends, Snapshot};
 use super::plan::{Plan, Upstream};
 use super::report::Report;
 use super::skew::SkewGuard;
+use super::stage_state::{StageState, StoreStages};
 use super::{UNBOUNDED, UNKNOWN};
 use crate::engine::offline::StoreWatermarks;
 use crate::engine::output::Output;
-use crate::engine::queue::merged::{Bound, Kind};
+use crate::engine::queue::merged::{Bound, Item, Kind};
 use crate::engine::watermark::{Stamp, TaskId};
 use crate::engine::{Failure, RawRecord};
 use crate::record::error::HandlerError;
@@ -66,19 +67,6 @@ pub(crate) struct Tracker {
     pacer: Pacer,
 }
 
-#[derive(Clone, Copy, Debug)]
-struct StageState {
-    /// How far the inputs let the watermark advance for the item in flight, before the stage's delay.
-    target: i64,
-    /// The upper limit of `target`. Only a replay has one.
-    ceiling: i64,
-    /// The next input watermark at which the stage has a result to emit.
-    due: i64,
-    /// `next` is the watermark including the item in flight, and `watermark` is the committed value.
-    next: i64,
-    watermark: i64,
-}
-
 #[derive(Clone, Debug)]
 struct OutputState {
     target: i64,
@@ -96,8 +84,6 @@ impl Tracker {
             let stamp = Stamp { task: TaskId { writer, partition }, time: UNKNOWN, watermark: UNKNOWN };
             OutputState { target: UNKNOWN, ceiling: UNBOUNDED, next: stamp, stamp, sent: None }
         };
-        let stage =
-            StageState { target: UNKNOWN, ceiling: UNBOUNDED, due: UNBOUNDED, next: UNKNOWN, watermark: UNKNOWN };
         let stores = plan.stages.iter().filter_map(|stage| stage.store).max().map_or(0, |last| last + 1);
         Self {
             plan: Arc::clone(plan),
@@ -106,7 +92,7 @@ impl Tracker {
             inputs: vec![InputProgress::default(); plan.inputs.len()],
             report: Arc::new(Report::new(plan, partition)),
             snapshots: ends.subscribe(),
-            stages: vec![stage; plan.stages.len()],
+            stages: plan.stages.iter().map(StageState::new).collect(),
             outputs: plan.outputs.iter().map(|plan| output(plan.writer)).collect(),
             stores: (0..stores).map(|store| plan.stages.iter().position(|stage| stage.store == Some(store))).collect(),
             idle_floors: vec![UNKNOWN; plan.inputs.len()],
@@ -147,22 +133,28 @@ impl Tracker {
     /// Sets the target watermarks for an item. `timestamp` is its event time if the task has no sequencer.
     #[inline]
     pub(crate) fn set_item_targets(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
-        let timestamp = if raw.sequence.is_none() { self.admit(timestamp) } else { timestamp };
-        let own = [Bound::at(timestamp)];
-        let (time, bounds) = match raw.sequence {
-            Some(sequence) => (sequence.item().time, sequence.bounds(self.inputs.len())),
-            None => (timestamp, &own[..]),
+        let own;
+        let (time, bounds) = if let Some(sequence) = raw.sequence {
+            let Item { time, kind, .. } = sequence.item();
+            // An unstamped record may be ahead of any number of other records, so it does not advance the event time.
+            self.current = (!matches!(kind, Kind::Shuffled(None))).then_some((raw.input, *time));
+            (*time, sequence.bounds(self.inputs.len()))
+        } else {
+            let time = self.admit(timestamp);
+            (self.current, own) = (Some((raw.input, time)), [Bound::at(time)]);
+            (time, &own[..])
         };
-        // An unstamped record may be ahead of any number of other records, so it does not advance the event time.
-        let is_ordered = raw.sequence.is_none_or(|sequence| sequence.item().kind != Kind::Shuffled(None));
-        self.current = is_ordered.then_some((raw.input, time));
+        if self.plan.has_one_target {
+            let target = item_target(time, bounds.iter().zip(&self.inputs));
+            self.set_targets(|_, _, _| target);
+        } else {
+            self.set_separate_targets(time, bounds);
+        }
+    }
+
+    fn set_separate_targets(&mut self, time: i64, bounds: &[Bound]) {
         self.set_targets(|inputs, upstream, _| {
-            let (mut active, mut hold, mut latest) = (UNBOUNDED, UNBOUNDED, UNKNOWN);
-            for input in &upstream.inputs {
-                (active, hold) = (active.min(bounds[*input].active), hold.min(bounds[*input].hold));
-                latest = latest.max(inputs[*input].time);
-            }
-            hold.min(if active == UNBOUNDED { latest } else { active.min(time) })
+            item_target(time, upstream.inputs.iter().map(|input| (&bounds[*input], &inputs[*input])))
         });
     }
 
@@ -228,6 +220,34 @@ impl Tracker {
         state: &mut AnyState,
         output: &mut Output,
     ) -> Result<bool, Failure> {
+        let (mut reach, mut first_due) = (UNKNOWN, UNBOUNDED);
+        for stage in &self.stages {
+            reach = reach.max(stage.target).max(stage.next.saturating_add(stage.delay));
+            first_due = first_due.min(stage.due);
+        }
+        if first_due <= reach || self.pacer.backlog == Backlog::Results {
+            return self.advance_by_due_times(fires, state, output);
+        }
+        self.stages.iter_mut().for_each(|stage| stage.next = stage.next.max(stage.target.saturating_sub(stage.delay)));
+        self.advance_stores(state);
+        Ok(false)
+    }
+
+    #[inline]
+    fn advance_stores(&mut self, state: &mut AnyState) {
+        if !self.stores.is_empty() {
+            state.advance(StoreStages { stages: &mut self.stages, of_store: &self.stores });
+        }
+    }
+
+    /// As [`advance`](Self::advance), if a result may be due.
+    #[inline(never)]
+    fn advance_by_due_times(
+        &mut self,
+        fires: &[Option<AnyTick>],
+        state: &mut AnyState,
+        output: &mut Output,
+    ) -> Result<bool, Failure> {
         let (mut has_fired, mut left) = (false, self.pacer.limit);
         while let Some(stage) = self.next_due() {
             if left == 0 || output.staged() >= self.pacer.limit {
@@ -248,7 +268,7 @@ impl Tracker {
             let limit = self.limit(self.stages[index].target, &plan.upstream);
             self.stages[index].next = self.stages[index].next.max(limit.saturating_sub(plan.delay));
         }
-        self.each_store(state, |tracker, stage, store| store.advance(tracker.stages[stage].next));
+        self.advance_stores(state);
         Ok(has_fired)
     }
 
@@ -296,7 +316,7 @@ impl Tracker {
                 let before = std::mem::replace(left, store.limit(UNLIMITED).min(*left));
                 tracker.pacer.used += before - *left;
             }
-            tracker.note_due(of, store);
+            tracker.stages[of].note_due(store);
         });
         Ok(has_emitted)
     }
@@ -304,6 +324,9 @@ impl Tracker {
     /// Stamps the records that the stages have emitted for the item in flight, starting at index `first`.
     #[inline]
     pub(crate) fn stamp(&mut self, first: usize, output: &mut Output) -> Result<(), HandlerError> {
+        if self.outputs.is_empty() {
+            return Ok(());
+        }
         let current = self.current;
         self.stamp_from(first, output, |upstream| {
             current.filter(|(input, _)| upstream.inputs.contains(input)).map_or(UNKNOWN, |(_, time)| time)
@@ -323,7 +346,7 @@ impl Tracker {
             stamp.watermark = stamp.watermark.max(watermark);
             stamp.time = stamp.time.max(time(&plan.upstream)).max(stamp.watermark);
             output.note_progress(stamp.time);
-            let latest = output.stamp(first, plan.topic, |out| stamp.write(out));
+            let latest = output.stamp(first, plan.topic, *stamp);
             if let Some(latest) = latest.filter(|_| plan.is_timed) {
                 self.horizon.check(latest)?;
             }
@@ -339,7 +362,7 @@ impl Tracker {
             self.pacer.end_step();
             self.settle(state, Pacer::commit);
         } else {
-            self.settle(state, |_, store| store.keep());
+            state.keep(StoreStages { stages: &mut self.stages, of_store: &self.stores });
         }
     }
 
@@ -363,24 +386,15 @@ impl Tracker {
         });
     }
 
-    #[inline]
     fn settle(&mut self, state: &mut AnyState, settle: impl Fn(&mut Pacer, &mut dyn Store)) {
         let mut index = 0;
         state.each(&mut |_, store| {
             settle(&mut self.pacer, store);
             if let Some(Some(stage)) = self.stores.get(index).copied() {
-                self.note_due(stage, store);
+                self.stages[stage].note_due(store);
             }
             index += 1;
         });
-    }
-
-    #[inline]
-    fn note_due(&mut self, stage: usize, store: &mut dyn Store) {
-        let plan = &self.plan.stages[stage];
-        if plan.is_delaying {
-            self.stages[stage].due = store.due().map_or(UNBOUNDED, |due| due.saturating_add(plan.delay));
-        }
     }
 
     /// Visits the stores that follow a watermark, each with its stage.
@@ -439,6 +453,16 @@ impl Tracker {
         self.stages.iter().enumerate().for_each(|(index, stage)| self.report.set_watermark(index, stage.watermark));
         self.report.due.store(self.stages.iter().map(|stage| stage.due).min().unwrap_or(UNBOUNDED), Ordering::Relaxed);
     }
+}
+
+/// How far some inputs let a watermark advance for an item with this event time.
+#[inline]
+fn item_target<'a>(time: i64, inputs: impl Iterator<Item = (&'a Bound, &'a InputProgress)>) -> i64 {
+    let (mut active, mut hold, mut latest) = (UNBOUNDED, UNBOUNDED, UNKNOWN);
+    for (bound, input) in inputs {
+        (active, hold, latest) = (active.min(bound.active), hold.min(bound.hold), latest.max(input.time));
+    }
+    hold.min(if active == UNBOUNDED { latest } else { active.min(time) })
 }
 
 /// The latest watermark that is safe while all upstream tasks are idle.

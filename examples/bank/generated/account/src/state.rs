@@ -37,6 +37,7 @@ impl stream::State for State2State {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("bank-account-state-changelog", &mut self.stage_state);
     }

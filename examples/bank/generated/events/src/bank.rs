@@ -171,9 +171,7 @@ impl ::topology_codec::Record for Credit {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [from, to] = cursor.strs()?;
-        from.clone_into(&mut self.from);
-        to.clone_into(&mut self.to);
+        cursor.strs_into(0, [&mut self.from, &mut self.to])?;
         self.amount = cursor.long()?;
         Ok(())
     }
@@ -381,7 +379,7 @@ impl ::topology_codec::Record for Open {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.owner);
+        cursor.strs_into(0, [&mut self.owner])?;
         Ok(())
     }
 }
@@ -475,7 +473,7 @@ impl ::topology_codec::Record for Opened {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.owner);
+        cursor.strs_into(0, [&mut self.owner])?;
         Ok(())
     }
 }
@@ -630,7 +628,7 @@ impl ::topology_codec::Record for Received {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.from);
+        cursor.strs_into(0, [&mut self.from])?;
         self.amount = cursor.long()?;
         Ok(())
     }
@@ -739,7 +737,7 @@ impl ::topology_codec::Record for Refused {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.from);
+        cursor.strs_into(0, [&mut self.from])?;
         self.amount = cursor.long()?;
         Ok(())
     }
@@ -848,7 +846,7 @@ impl ::topology_codec::Record for Sent {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.to);
+        cursor.strs_into(0, [&mut self.to])?;
         self.amount = cursor.long()?;
         Ok(())
     }
@@ -957,7 +955,7 @@ impl ::topology_codec::Record for Transfer {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.to);
+        cursor.strs_into(0, [&mut self.to])?;
         self.amount = cursor.long()?;
         Ok(())
     }

@@ -55,6 +55,7 @@ impl stream::State for BalancesState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("bank-ledger-balances-changelog", &mut self.stage_balances);
     }

@@ -61,10 +61,7 @@ impl ::topology_codec::Record for Lost {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [parcel, customer, reason] = cursor.strs()?;
-        parcel.clone_into(&mut self.parcel);
-        customer.clone_into(&mut self.customer);
-        reason.clone_into(&mut self.reason);
+        cursor.strs_into(0, [&mut self.parcel, &mut self.customer, &mut self.reason])?;
         Ok(())
     }
 }
@@ -183,9 +180,7 @@ impl ::topology_codec::Record for Sent {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [parcel, city] = cursor.strs()?;
-        parcel.clone_into(&mut self.parcel);
-        city.clone_into(&mut self.city);
+        cursor.strs_into(0, [&mut self.parcel, &mut self.city])?;
         self.express = cursor.boolean()?;
         self.at = ::topology_codec::Decode::decode(cursor)?;
         Ok(())

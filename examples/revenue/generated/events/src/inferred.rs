@@ -55,7 +55,7 @@ impl ::topology_codec::Record for TotalsSalesValue {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.country);
+        cursor.strs_into(0, [&mut self.country])?;
         self.amount = ::topology_codec::Decode::decode(cursor)?;
         Ok(())
     }

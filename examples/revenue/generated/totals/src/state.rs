@@ -102,6 +102,7 @@ impl stream::State for CustomersState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("revenue-totals-customers-changelog", &mut self.stage_customers);
         see(
@@ -172,6 +173,7 @@ impl stream::State for OrdersState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("revenue-totals-orders-changelog", &mut self.stage_orders);
         see("revenue-totals-sales-changelog", &mut self.stage_sales);
@@ -233,6 +235,7 @@ impl stream::State for TotalsState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("revenue-totals-totals-changelog", &mut self.stage_totals);
     }

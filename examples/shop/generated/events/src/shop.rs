@@ -193,9 +193,7 @@ impl ::topology_codec::Record for Order {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [id, customer] = cursor.strs()?;
-        id.clone_into(&mut self.id);
-        customer.clone_into(&mut self.customer);
+        cursor.strs_into(0, [&mut self.id, &mut self.customer])?;
         self.region = ::topology_codec::Decode::decode(cursor)?;
         self.status = ::topology_codec::Decode::decode(cursor)?;
         self.amount = ::topology_codec::Decode::decode(cursor)?;
@@ -353,9 +351,7 @@ impl ::topology_codec::Record for Payment {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [order_id, customer] = cursor.strs()?;
-        order_id.clone_into(&mut self.order_id);
-        customer.clone_into(&mut self.customer);
+        cursor.strs_into(0, [&mut self.order_id, &mut self.customer])?;
         self.region = ::topology_codec::Decode::decode(cursor)?;
         self.amount = ::topology_codec::Decode::decode(cursor)?;
         self.paid_at = ::topology_codec::Decode::decode(cursor)?;
@@ -551,7 +547,7 @@ impl ::topology_codec::Record for Revenue {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.region);
+        cursor.strs_into(0, [&mut self.region])?;
         self.minute = ::topology_codec::Decode::decode(cursor)?;
         self.total = ::topology_codec::Decode::decode(cursor)?;
         self.payments = cursor.long()?;

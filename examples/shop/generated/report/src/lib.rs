@@ -77,7 +77,7 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Skip,
         })
-        .flow(topics::ORDERS.without_keys(), flow::stage_orders)
+        .flow(topics::ORDERS.without_keys().without_strings(&[0, 1]), flow::stage_orders)
         .flow(topics::PAYMENTS.without_keys(), flow::stage_payments)
         .part(
             topology_runtime::stream::SubTopology::<state::CountsState>::new()

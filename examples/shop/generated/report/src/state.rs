@@ -58,9 +58,22 @@ impl stream::PartialFunctions for MinutesPartial {
 
     const FUNCTIONS: &'static [&'static [u32]] = &[&[3425735546], &[1816363891]];
 
+    #[inline]
     fn merge(&mut self, later: Self) {
         self.total.merge(later.total);
         self.payments.merge(later.payments);
+    }
+
+    #[inline]
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        Some(
+            [
+                aggregate::encoded_growth(&self.total, scratch),
+                aggregate::encoded_growth(&self.payments, scratch),
+            ]
+                .into_iter()
+                .sum(),
+        )
     }
 
     fn decode_function(
@@ -122,8 +135,14 @@ impl stream::PartialFunctions for CountsPartial {
 
     const FUNCTIONS: &'static [&'static [u32]] = &[&[1912254404]];
 
+    #[inline]
     fn merge(&mut self, later: Self) {
         self.value.merge(later.value);
+    }
+
+    #[inline]
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        Some([aggregate::encoded_growth(&self.value, scratch)].into_iter().sum())
     }
 
     fn decode_function(
@@ -167,6 +186,7 @@ impl stream::State for CountsState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("shop-report-counts-changelog", &mut self.stage_counts);
     }
@@ -241,6 +261,7 @@ impl stream::State for MinutesState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("shop-report-minutes-changelog", &mut self.stage_minutes);
     }

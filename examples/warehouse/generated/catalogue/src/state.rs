@@ -64,6 +64,7 @@ impl stream::State for SuppliersState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-catalogue-suppliers-changelog", &mut self.stage_suppliers);
         see(
@@ -127,6 +128,7 @@ impl stream::State for ArticlesState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-catalogue-articles-changelog", &mut self.stage_articles);
         see("warehouse-catalogue-offers-changelog", &mut self.stage_offers);

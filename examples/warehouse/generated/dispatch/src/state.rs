@@ -135,6 +135,7 @@ impl stream::State for PricesState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-dispatch-prices-changelog", &mut self.stage_prices);
         see("warehouse-dispatch-repricings-changelog", &mut self.stage_repricings);

@@ -80,6 +80,7 @@ impl stream::State for ShelvesState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-inventory-shelves-changelog", &mut self.stage_shelves);
     }
@@ -162,6 +163,7 @@ impl stream::State for StockState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-inventory-stock-changelog", &mut self.stage_stock);
         see("warehouse-inventory-settled-changelog", &mut self.stage_settled);

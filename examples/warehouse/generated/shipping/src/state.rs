@@ -49,8 +49,14 @@ impl stream::PartialFunctions for LoadsPartial {
 
     const FUNCTIONS: &'static [&'static [u32]] = &[&[1693821420]];
 
+    #[inline]
     fn merge(&mut self, later: Self) {
         self.value.merge(later.value);
+    }
+
+    #[inline]
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        Some([aggregate::encoded_growth(&self.value, scratch)].into_iter().sum())
     }
 
     fn decode_function(
@@ -148,6 +154,7 @@ impl stream::State for LoadsState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-shipping-loads-changelog", &mut self.stage_loads);
         see("warehouse-shipping-days-changelog", &mut self.stage_days);

@@ -104,6 +104,7 @@ impl stream::State for UsualState {
         ])
     }
 
+    #[inline]
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
         see("warehouse-till-usual-changelog", &mut self.stage_usual);
         see("warehouse-till-prices-changelog", &mut self.stage_prices);

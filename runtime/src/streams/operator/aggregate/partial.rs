@@ -10,6 +10,19 @@ use crate::record::nullable::Nullable;
 /// The size of the smallest table of hashes, which is one line of the CPU cache.
 const MIN_SLOTS: usize = 8;
 
+/// How many bytes an accumulator can add to the encoding of another that it is merged into. One that owns no memory has a
+/// bounded encoding, and counts as 0. It may use the spare capacity of `scratch`.
+#[doc(hidden)]
+#[inline]
+pub fn encoded_growth<T: Encode>(accumulator: &T, scratch: &mut Vec<u8>) -> usize {
+    if !std::mem::needs_drop::<T>() {
+        return 0;
+    }
+    let start = scratch.len();
+    accumulator.encode(scratch);
+    scratch.drain(start..).len()
+}
+
 /// The hashes of the values of a `count_distinct`. One value needs no allocation.
 #[derive(Clone, Debug, Default)]
 pub struct PartialDistinct {
@@ -41,7 +54,24 @@ impl PartialDistinct {
     #[inline]
     pub fn merge(&mut self, later: Self) {
         self.is_nullable |= later.is_nullable;
+        if later.len > 0 {
+            self.insert(later.first);
+        }
+        if !later.others.is_empty() {
+            self.insert_all(&later);
+        }
+    }
+
+    #[inline(never)]
+    fn insert_all(&mut self, later: &Self) {
         later.each(|hash| self.insert(hash));
+    }
+
+    /// Its [`encoded_growth`], without encoding it.
+    #[doc(hidden)]
+    #[inline]
+    pub fn growth(&self) -> usize {
+        self.len() * size_of::<u64>()
     }
 
     /// Visits the hashes, in no particular order.
@@ -76,6 +106,7 @@ impl PartialDistinct {
         }
     }
 
+    #[inline(never)]
     fn insert_other(&mut self, hash: u64) {
         self.reserve(self.len());
         self.len += u32::from(place(hash, &mut self.others, self.first));
@@ -85,12 +116,17 @@ impl PartialDistinct {
     #[inline]
     fn reserve(&mut self, others: usize) {
         if 2 * others > self.others.len() {
-            let mut larger = vec![self.first; (2 * others).next_power_of_two().max(MIN_SLOTS)].into_boxed_slice();
-            for hash in self.others.iter().filter(|hash| **hash != self.first) {
-                place(*hash, &mut larger, self.first);
-            }
-            self.others = larger;
+            self.grow((2 * others).next_power_of_two().max(MIN_SLOTS));
         }
+    }
+
+    #[cold]
+    fn grow(&mut self, slots: usize) {
+        let mut larger = vec![self.first; slots].into_boxed_slice();
+        for hash in self.others.iter().filter(|hash| **hash != self.first) {
+            place(*hash, &mut larger, self.first);
+        }
+        self.others = larger;
     }
 }
 

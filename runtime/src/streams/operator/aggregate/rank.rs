@@ -36,7 +36,8 @@ macro_rules! ranked_as {
 
 // All integers have one encoding, so a field can be widened.
 ranked_as! {
-    bool, i8, i16, i32, i64, u8, u16, u32, u64 => |number| i128::from(*number);
+    bool, i8, i16, i32, u8, u16, u32 => |number| i64::from(*number);
+    u64 => |number| i128::from(*number);
     usize => |number| *number as i128;
     f32 => |number| f64::from(*number);
     str, String => |text| text.as_bytes();
@@ -56,6 +57,20 @@ impl Rank for i128 {
         // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
         let end = out.len() + length as usize;
         out.extend_from_slice(&self.unbounded_shl(8 * (16 - length)).to_be_bytes());
+        out.truncate(end);
+    }
+}
+
+impl Rank for i64 {
+    /// As for `i128`, which takes twice as long.
+    #[inline]
+    fn write_rank(&self, out: &mut Vec<u8>) {
+        let (sign, magnitude) = if *self < 0 { (u8::MAX, !*self) } else { (0, *self) };
+        let length = 8 - magnitude.leading_zeros() / 8;
+        let mut bytes = [(0x80 + length.to_le_bytes()[0]) ^ sign; 9];
+        bytes[1..].copy_from_slice(&self.wrapping_shl(8 * (8 - length)).to_be_bytes());
+        let end = out.len() + 1 + length as usize;
+        out.extend_from_slice(&bytes);
         out.truncate(end);
     }
 }
@@ -163,6 +178,9 @@ mod tests {
         assert_eq!(bytes(&dec!(1.50)), bytes(&dec!(1.5)));
         assert_ascending(&["", "\0", "\0\0", "\0a", "\u{1}", "a", "a\0", "aa", "b", "é"]);
         assert_eq!([0, -1, 258, -256].map(|number| bytes(&number)), [&[0x80][..], &[0x7f], &[0x82, 1, 2], &[0x7e, 0]]);
+        for number in (0..63).flat_map(|bits| [1_i64 << bits, (1 << bits) - 1]).flat_map(|number| [number, !number]) {
+            assert_eq!(bytes(&number), bytes(&i128::from(number)), "{number}");
+        }
         assert_eq!((bytes(&-0.0), bytes(&7_i32)), (bytes(&0.0), bytes(&7_u64)));
     }
 }

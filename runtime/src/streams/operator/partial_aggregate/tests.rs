@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use super::*;
 use crate::client::producer::{AckTracker, Producer};
+use crate::engine::RawRecord;
 use crate::engine::policy::{OnError, Then};
 use crate::processor::Processor;
 use crate::record::nullable::Nullable;
-use crate::schema::format::{Int, Long, Utf8};
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::{Avro, Int, Long, Utf8};
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 use crate::service::context::ServiceInfo;
-use crate::streams::operator::aggregate::{Count, CountDistinct, PartialDistinct, Sum};
+use crate::streams::operator::aggregate::{Count, CountDistinct, PartialDistinct, Sum, encoded_growth};
 use crate::streams::operator::table::Table;
 use crate::streams::state::store::Store;
 use crate::streams::sub_topology::{State, SubTopology};
@@ -47,6 +49,10 @@ impl<const ORDER: usize> PartialFunctions for Functions<ORDER> {
     fn merge(&mut self, later: Self) {
         self.sum.merge(later.sum);
         self.distinct.merge(later.distinct);
+    }
+
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        Some(encoded_growth(&self.sum, scratch) + self.distinct.growth())
     }
 
     fn decode_function(&mut self, position: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
@@ -124,6 +130,16 @@ async fn a_failed_record_leaves_no_trace_and_a_plain_one_stays_in_order() {
         batch.step(time, |output| combine(key, number, Grouping::Key, output)).await;
     }
     assert_eq!(batch.sums().await, [(6, 2, 1), (5, 5, 2), (7, -8, 0), (8, 16, 1)]);
+}
+
+#[tokio::test]
+async fn a_step_with_a_plain_record_writes_its_partial_aggregates_singly() {
+    let mut batch = Batch::new();
+    for (time, numbers) in [(5, &[1, 2][..]), (6, &[4, -8, 16]), (7, &[32, 64])] {
+        let stages = |output: &mut Output| numbers.iter().try_for_each(|it| combine("a", *it, Grouping::Key, output));
+        batch.step(time, stages).await;
+    }
+    assert_eq!(batch.sums().await, [(5, 3, 2), (6, 4, 1), (6, -8, 0), (6, 16, 1), (7, 96, 2)]);
 }
 
 #[tokio::test]
@@ -247,4 +263,75 @@ fn earlier_releases_do_not_mistake_a_partial_aggregate_for_a_record() {
     assert!(refuses::<Utf8>(bytes) && refuses::<Int>(bytes) && refuses::<Long>(bytes));
     let framed = SideSchemas::new("t-value".to_owned(), &[], &[]).read_frame(bytes, |_, _| Ok(()));
     assert!(matches!(framed, Err(Undecodable::NotFramed(_))));
+}
+
+/// An Avro record, as generated code declares it.
+#[derive(Clone, Debug, PartialEq)]
+struct Sale {
+    amount: i64,
+    shop: String,
+    note: String,
+}
+
+impl Encode for Sale {
+    fn encode(&self, out: &mut Vec<u8>) {
+        (self.amount, (self.shop.clone(), self.note.clone())).encode(out);
+    }
+}
+
+impl Decode for Sale {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        Ok(Self { amount: cursor.long()?, shop: cursor.string()?, note: cursor.string()? })
+    }
+}
+
+impl topology_codec::Record for Sale {
+    const NAME: &'static str = "Sale";
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Sale","fields":[{"name":"amount","type":"long"},
+        {"name":"shop","type":"string"},{"name":"note","type":"string"}]}"#;
+    const FINGERPRINT: u64 = 1;
+
+    fn decode_into(&mut self, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
+        self.amount = cursor.long()?;
+        cursor.strs_into(1, [&mut self.shop, &mut self.note])
+    }
+}
+
+#[test]
+fn an_unused_string_is_skipped_unless_its_record_is_forwarded() {
+    const SALES: Topic<Utf8, Avro<Sale>> = Topic::new("sales");
+    const BY_SHOP: Topic<Utf8, Avro<Sale>> = Topic::new("sales-by-shop-repartition");
+    let schemas = [TopicSchemas::of(SALES.without_strings(&[2])), TopicSchemas::of(BY_SHOP)];
+    schemas.iter().for_each(|schemas| schemas.value.set_id(0, 1));
+    let producer = Producer::in_memory(&schemas[1..]);
+    let mut output = Output::new(Some(producer.clone()));
+    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
+    // The note that the stages see, and the value that is written. A negative amount makes it a plain record.
+    let mut process = |body: &[u8]| {
+        let record = OwnedRecord {
+            key: Some(Vec::new()),
+            value: Some([b"\0\0\0\0\x01", body].concat()),
+            timestamp: Some(1),
+            ..OwnedRecord::default()
+        };
+        let (raw, mut note) = (RawRecord::from_owned(&record), String::new());
+        output.begin(&raw);
+        let passed = output.pass(&raw, (&SALES.with_original_values(), &schemas[0]), |_, sale, output| {
+            note.clone_from(&sale.note);
+            let add = |_: &mut Functions<0>, _| assert!(sale.amount >= 0, "the argument fails");
+            output.combine(&BY_SHOP, (sale.shop.as_str(), sale), (0, Grouping::Key), add)
+        });
+        passed.ok()?;
+        runtime.block_on(output.write(Some(&raw), &mut AckTracker::new(&Arc::default()))).ok()?;
+        let (_, written) = producer.take_written().pop()?;
+        assert_eq!(written.key.as_deref(), Some(&b"s"[..]));
+        Some((note, written.value?))
+    };
+    process(b"\x02\x02s\x02n").expect("the first record of a thread is decoded in full");
+    assert_eq!(process(b"\x01\x02s\x02n"), Some((String::new(), b"\0\0\0\0\x01\x01\x02s\x02n".to_vec())));
+    assert!(process(b"\x02\x02s\x02\xff").is_some_and(|(_, value)| value.starts_with(&MARK)));
+    for poison in [&b"\x01\x02s\x02\xff"[..], b"\x02\x02\xff\x02n", b"\x02\x02s\x04n", b"\x02\x02s\x02nn"] {
+        process(b"\x02\x02s\x02n").expect("it is valid");
+        assert_eq!(process(poison), None, "{poison:?}");
+    }
 }

@@ -27,6 +27,28 @@ pub(super) struct Side<T> {
     value: Vec<u8>,
 }
 
+/// The partners of a record. One partner needs no allocation.
+pub(super) struct Partners<T> {
+    first: Option<Partner<T>>,
+    others: Vec<Partner<T>>,
+}
+
+impl<T> Partners<T> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.first.is_none()
+    }
+
+    #[inline]
+    pub(super) fn push(&mut self, partner: Partner<T>) {
+        if self.is_empty() { self.first = Some(partner) } else { self.others.push(partner) }
+    }
+
+    #[inline]
+    pub(super) fn in_order(self) -> impl Iterator<Item = Partner<T>> {
+        self.first.into_iter().chain(self.others)
+    }
+}
+
 impl<T: Encode + Decode> Side<T> {
     pub(super) fn new(first_number: u32, retention: i64, emits_unmatched: bool) -> Self {
         let (buffer, hasher) = (JoinBuffer::new(first_number), DefaultHashBuilder::default());
@@ -34,10 +56,12 @@ impl<T: Encode + Decode> Side<T> {
     }
 
     /// The partners of a record at `time`: the rows of its key in a range of times. Marks them as matched.
-    pub(super) fn partners(&mut self, key: &[u8], time: i64, times: RangeInclusive<i64>) -> Vec<Partner<T>> {
-        let mut partners = Vec::new();
+    pub(super) fn partners(&mut self, key: &[u8], time: i64, times: RangeInclusive<i64>) -> Partners<T> {
+        let mut partners = Partners { first: None, others: Vec::new() };
         self.buffer.match_all(key, times, &mut |position, value| {
-            self.decoded.resize_with(CACHED_ROWS, || None);
+            if self.decoded.is_empty() {
+                self.decoded.resize_with(CACHED_ROWS, || None);
+            }
             let slot = usize::try_from(self.hasher.hash_one((key, position)) % CACHED_ROWS as u64).unwrap_or_default();
             let row = match &mut self.decoded[slot] {
                 Some((encoded, row)) if encoded[..] == *value => Arc::clone(row),
@@ -54,7 +78,7 @@ impl<T: Encode + Decode> Side<T> {
         self.value.clear();
         row.encode(&mut self.value);
         if self.retention <= 0 && !self.emits_unmatched {
-            self.buffer.push_short_lived(key, time, &self.value);
+            self.buffer.push_short_lived(key, time, &mut self.value);
         } else {
             self.buffer.push(key, time, is_matched || !self.emits_unmatched, &self.value);
         }
@@ -72,6 +96,7 @@ impl<T: Encode + Decode> Side<T> {
     }
 
     /// Commits the record in flight. Removes the rows before `horizon`, unless they have to be emitted.
+    #[inline]
     pub(super) fn commit(&mut self, horizon: i64) {
         if !self.emits_unmatched {
             self.buffer.expire(horizon);

@@ -28,7 +28,8 @@ pub(super) struct SortedRows {
     /// The keys and bounds of the changed pages, some of which may have been removed.
     changed: Vec<(SmallKey, Position)>,
     len: usize,
-    /// An upper bound for the times of all rows.
+    /// A lower and an upper bound for the times of all rows.
+    earliest: i64,
     latest: i64,
     backing: Option<Box<Backing>>,
 }
@@ -44,7 +45,7 @@ struct KeyRows {
 impl SortedRows {
     pub(super) fn on(disk: &Disk, len: usize) -> Self {
         let latest = if len == 0 { i64::MIN } else { i64::MAX };
-        Self { len, latest, backing: Some(Box::new(Backing::new(disk))), ..Self::default() }
+        Self { len, earliest: i64::MIN, latest, backing: Some(Box::new(Backing::new(disk))), ..Self::default() }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -55,6 +56,15 @@ impl SortedRows {
     pub(super) fn first_time(&self) -> Option<i64> {
         let on_disk = self.backing.as_ref().and_then(|backing| backing.index.first());
         self.order.first().map(|(time, _)| *time).into_iter().chain(on_disk).min()
+    }
+
+    /// Whether a row is before `time`.
+    #[inline]
+    pub(super) fn has_row_before(&mut self, time: i64) -> bool {
+        if self.earliest < time {
+            self.earliest = self.first_time().unwrap_or(i64::MAX);
+        }
+        self.earliest < time
     }
 
     /// The time and the key of the earliest row.
@@ -147,7 +157,7 @@ impl SortedRows {
 
     /// Sets or removes a row. Returns the status of the row that it replaces.
     pub(super) fn set(&mut self, key: &[u8], position: Position, row: Option<Row<&[u8]>>) -> Option<Status> {
-        self.latest = self.latest.max(position.0);
+        (self.earliest, self.latest) = (self.earliest.min(position.0), self.latest.max(position.0));
         let old = self.edit(key, position, row.map(Row::size), |page| page.set(position, row));
         self.len = (self.len + usize::from(row.is_some())).saturating_sub(usize::from(old.is_some()));
         old

@@ -31,14 +31,15 @@ impl StagedRows {
         &self.rows
     }
 
-    /// Adds a row. Returns false if there is no room for it.
-    pub(super) fn push(&mut self, key: &[u8], time: i64, value: &[u8]) -> bool {
+    /// Adds a row, and replaces `value` with a spare buffer. Returns false if there is no room for it.
+    #[inline]
+    pub(super) fn push(&mut self, key: &[u8], time: i64, value: &mut Vec<u8>) -> bool {
         if self.rows.len() == MAX_ROWS || value.len() > MAX_VALUE_SIZE {
             return false;
         }
-        let mut buffer = self.spare.pop().unwrap_or_default();
-        value.clone_into(&mut buffer);
-        self.rows.push(StagedRow { key: key.into(), time, value: buffer });
+        let mut value = std::mem::replace(value, self.spare.pop().unwrap_or_default());
+        value.shrink_to(2 * MAX_VALUE_SIZE);
+        self.rows.push(StagedRow { key: key.into(), time, value });
         true
     }
 
@@ -46,10 +47,12 @@ impl StagedRows {
     #[inline]
     pub(super) fn expire(&mut self, horizon: i64, limit: usize) -> usize {
         let before = self.rows.len();
-        if before > 0 {
-            self.spare.extend(self.rows.extract_if(.., |row| row.time < horizon).take(limit).map(|row| row.value));
-            self.commit();
+        while let Some(index) = self.rows.iter().position(|row| row.time < horizon)
+            && before - self.rows.len() < limit
+        {
+            self.spare.push(self.rows.remove(index).value);
         }
+        self.commit();
         before - self.rows.len()
     }
 

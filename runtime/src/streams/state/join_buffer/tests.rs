@@ -41,7 +41,7 @@ fn step(buffer: &mut JoinBuffer, model: &mut Model, now: i64, rng: &mut impl FnM
             let number = model.keys().filter(|(at, of, _)| *at == time && *of == key).count() as u32;
             let (is_matched, value) = (rng(4) > 0, vec![rng(256) as u8; [0, 1, 5, 60][rng(4) as usize]]);
             if is_matched && rng(4) > 0 {
-                buffer.push_short_lived(&key, time, &value);
+                buffer.push_short_lived(&key, time, &mut value.clone());
             } else {
                 buffer.push(&key, time, is_matched, &value);
             }

@@ -52,8 +52,8 @@ impl Sequencer {
     ///
     /// Watermarks move only with items, and channels that are idle now may have held back the last item's watermark.
     pub(super) fn advance_when_idle(&mut self, batch: &mut MergedBatch) {
-        if let Some(last) = batch.items.last() {
-            let bounds = batch.bounds[batch.bounds.len() - self.inputs.len()..].iter().zip(&self.plan.inputs);
+        if let Some((last, first_bound)) = batch.items.last() {
+            let bounds = batch.bounds[*first_bound..].iter().zip(&self.plan.inputs);
             let bounds = bounds.filter(|(_, plan)| plan.advances_time);
             self.reached = bounds.fold(last.time, |reached, (bound, _)| reached.min(bound.active).min(bound.hold));
             return;
@@ -69,7 +69,7 @@ impl Sequencer {
             Reader::Shuffled(shuffled) => shuffled.end(),
         };
         let Some(item) = self.inputs.iter_mut().find_map(end) else { return };
-        batch.items.push(item);
+        batch.items.push((item, batch.bounds.len()));
         batch.bounds.extend(self.inputs.iter().map(|input| match &input.reader {
             Reader::Direct(_) => Bound::NONE,
             Reader::Shuffled(shuffled) => shuffled.summary.bound[1],

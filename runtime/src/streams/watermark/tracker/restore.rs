@@ -6,7 +6,7 @@ use super::Tracker;
 use super::markers::Sent;
 use crate::engine::RawRecord;
 use crate::engine::queue::RecordQueue;
-use crate::engine::watermark::{self, Framing, Marker, TaskId};
+use crate::engine::watermark::{self, Framing, MARKER, Marker, TaskId};
 use crate::record::time;
 use crate::streams::watermark::checkpoint::{Checkpoint, Checkpointed};
 
@@ -22,7 +22,7 @@ impl Tracker {
             // Restoring the records can have advanced the store's clock beyond its watermark.
             checkpoint.and_then(|checkpoint| checkpoint.watermark).into_iter().for_each(|time| store.reset_clock(time));
             tracker.stages[stage].watermark = store.now().unwrap_or(crate::streams::watermark::UNKNOWN);
-            tracker.note_due(stage, store);
+            tracker.stages[stage].note_due(store);
         });
         self.publish();
     }
@@ -102,12 +102,18 @@ impl Tracker {
         }
     }
 
+    /// Whether [`is_left_over`](Self::is_left_over) has to examine a record.
+    #[inline]
+    pub(crate) fn may_be_left_over(&self, raw: &RawRecord<'_>) -> bool {
+        (!self.inputs[raw.input].channels.is_empty() || (raw.key.is_none() && raw.header(MARKER).is_some()))
+            && self.plan.inputs[raw.input].writers.is_none()
+    }
+
     /// Whether a record is left over from a version of the flow in which its topic carried watermarks: a marker, or a record that was
     /// processed ahead of the committed offset.
-    #[inline]
     pub(crate) fn is_left_over(&self, raw: &RawRecord<'_>) -> bool {
         let (plan, input) = (&self.plan.inputs[raw.input], &self.inputs[raw.input]);
-        if plan.writers.is_some() || (raw.key.is_some() && input.channels.is_empty()) {
+        if !self.may_be_left_over(raw) {
             return false;
         }
         let task = match Framing::of(raw) {

@@ -21,6 +21,10 @@ impl PartialFunctions for Listed {
         self.0.extend(later.0);
     }
 
+    fn growth(&self, scratch: &mut Vec<u8>) -> Option<usize> {
+        Some(crate::streams::operator::aggregate::encoded_growth(self, scratch))
+    }
+
     fn decode_function(&mut self, _: usize, cursor: &mut Cursor<'_>) -> Result<(), DecodeError> {
         Decode::decode(cursor).map(|records| self.0 = records)
     }

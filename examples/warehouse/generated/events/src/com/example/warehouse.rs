@@ -69,7 +69,7 @@ impl ::topology_codec::Record for Article {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.title);
+        cursor.strs_into(0, [&mut self.title])?;
         self.supplier = cursor.long()?;
         self.is_listed = cursor.boolean()?;
         Ok(())
@@ -190,7 +190,7 @@ impl ::topology_codec::Record for Delivery {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.town);
+        cursor.strs_into(0, [&mut self.town])?;
         self.pieces = cursor.long()?;
         self.left_at = ::topology_codec::Decode::decode(cursor)?;
         Ok(())
@@ -424,9 +424,7 @@ impl ::topology_codec::Record for Offer {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        let [title, supplier] = cursor.strs()?;
-        title.clone_into(&mut self.title);
-        supplier.clone_into(&mut self.supplier);
+        cursor.strs_into(0, [&mut self.title, &mut self.supplier])?;
         self.days = cursor.int()?;
         Ok(())
     }
@@ -539,7 +537,7 @@ impl ::topology_codec::Record for Shelf {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.article);
+        cursor.strs_into(0, [&mut self.article])?;
         self.pieces = cursor.long()?;
         Ok(())
     }
@@ -706,7 +704,7 @@ impl ::topology_codec::Record for Supplier {
         &mut self,
         cursor: &mut ::topology_codec::Cursor<'_>,
     ) -> ::std::result::Result<(), ::topology_codec::DecodeError> {
-        cursor.str()?.clone_into(&mut self.name);
+        cursor.strs_into(0, [&mut self.name])?;
         self.days = cursor.int()?;
         Ok(())
     }
