@@ -95,8 +95,8 @@ pub trait Event: Sized + Send + Sync + 'static {
         Self::read(contract, bytes).map(|value| *self = value)
     }
 
-    /// As [`read_into`](Self::read_into), but may leave some `string` fields of an Avro record empty, without checking their
-    /// UTF-8. `unused` has a bit for the position of each among all fields.
+    /// As [`read_into`](Self::read_into), but may leave some `string` fields of an Avro record empty, after validating
+    /// them. `unused` has a bit for the position of each among all fields.
     #[doc(hidden)]
     #[inline]
     fn read_without(&mut self, contract: usize, bytes: &[u8], _unused: u64) -> Result<(), ReadError> {

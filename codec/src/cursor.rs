@@ -43,7 +43,7 @@ pub struct Cursor<'a> {
     empty_items_left: u64,
     /// Whether values are only being validated, because a view decodes them again on access.
     is_validating: bool,
-    /// A bit for the position of each `string` field that [`strs_into`](Self::strs_into) leaves empty.
+    /// A bit for the position of each `string` field that [`strs_into`](Self::strs_into) may leave empty.
     pub(crate) unused_strings: u64,
 }
 

@@ -65,7 +65,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads consecutive `string` fields of the outermost record into `targets`. `position` is that of the first among
-    /// all fields. A field that [the reader does not use](crate::Event::read_without) is left empty.
+    /// all fields. A field that [the reader does not use](crate::Event::read_without) is validated, but may be left empty.
     #[inline(always)]
     pub fn strs_into<const N: usize>(
         &mut self,
@@ -86,7 +86,8 @@ impl<'a> Cursor<'a> {
         for target in targets {
             let bytes = self.byte_slice()?;
             target.clear();
-            if unused & 1 == 0 {
+            // An ASCII check is faster than a conversion to `str`.
+            if unused & 1 == 0 || !bytes.is_ascii() {
                 target.push_str(self.text(bytes)?);
             }
             unused >>= 1;

@@ -1,4 +1,4 @@
-//! Finds the `string` fields of a source that no stage uses, so that they are neither validated nor copied.
+//! Finds the `string` fields of a source that no stage uses, so that they are only validated, and not copied.
 //!
 //! A value that is stored or forwarded keeps all its fields. Otherwise a field counts as used if its name is a word in
 //! any expression that sees the value, and all fields do if such an expression uses `event` as a whole.

@@ -329,8 +329,8 @@ fn an_unused_string_is_skipped_unless_its_record_is_forwarded() {
     };
     process(b"\x02\x02s\x02n").expect("the first record of a thread is decoded in full");
     assert_eq!(process(b"\x01\x02s\x02n"), Some((String::new(), b"\0\0\0\0\x01\x01\x02s\x02n".to_vec())));
-    assert!(process(b"\x02\x02s\x02\xff").is_some_and(|(_, value)| value.starts_with(&MARK)));
-    for poison in [&b"\x01\x02s\x02\xff"[..], b"\x02\x02\xff\x02n", b"\x02\x02s\x04n", b"\x02\x02s\x02nn"] {
+    assert!(process(b"\x02\x02s\x04\xc3\xa9").is_some_and(|(_, value)| value.starts_with(&MARK)));
+    for poison in [&b"\x02\x02s\x02\xff"[..], b"\x02\x02\xff\x02n", b"\x02\x02s\x04n", b"\x02\x02s\x02nn"] {
         process(b"\x02\x02s\x02n").expect("it is valid");
         assert_eq!(process(poison), None, "{poison:?}");
     }
