@@ -1,5 +1,6 @@
 """Finds out whether anything will flush a producer before its process ends."""
 
+import opcode
 import os
 import sys
 from contextlib import suppress
@@ -32,5 +33,7 @@ def is_uwsgi_master() -> bool:
 
 
 def is_with_statement() -> bool:
-    """Whether a `with` statement has called the caller. An `ExitStack` names the method, and may never be closed."""
-    return {"__enter__", "__aenter__"}.isdisjoint(sys._getframe(2).f_code.co_names)
+    """Whether a `with` statement has called the caller. An `ExitStack` has none, and may never be closed."""
+    code = sys._getframe(2).f_code
+    has_statement = opcode.opmap.get("WITH_EXCEPT_START", -1) in list(code.co_code[::2])
+    return has_statement and {"__enter__", "__aenter__"}.isdisjoint(code.co_names)
