@@ -42,11 +42,20 @@ impl KafkaVersion {
 
     /// Whether this version supports the given Java feature version.
     pub(crate) fn runs_on_java(&self, java: u32) -> bool {
-        if self.major() >= 4 { java >= 17 } else { matches!(java, 8 | 11 | 17 | 21 | 23) }
+        match self.numbers {
+            [(4..), ..] => java >= 17,
+            // Earlier releases need the security manager, which Java 24 has removed.
+            [3, 9, (1..)] => matches!(java, 8 | 11 | 17 | 21 | 23..),
+            _ => matches!(java, 8 | 11 | 17 | 21 | 23),
+        }
     }
 
     pub(crate) fn supported_java(&self) -> &'static str {
-        if self.major() >= 4 { "Java 17 or newer" } else { "Java 8, 11, 17, 21 or 23" }
+        match self.numbers {
+            [(4..), ..] => "Java 17 or newer",
+            [3, 9, (1..)] => "Java 8, 11, 17, 21, 23 or newer",
+            _ => "Java 8, 11, 17, 21 or 23",
+        }
     }
 
     /// The first required jar that `jars` lacks.
@@ -115,6 +124,7 @@ mod tests {
         let new: KafkaVersion = "4.3.1".parse().unwrap();
         let old: KafkaVersion = "3.9.1".parse().unwrap();
         assert!(new.runs_on_java(17) && new.runs_on_java(25) && !new.runs_on_java(11));
-        assert!(old.runs_on_java(8) && old.runs_on_java(17) && !old.runs_on_java(25));
+        assert!(old.runs_on_java(8) && old.runs_on_java(17) && old.runs_on_java(25));
+        assert!(!"3.9.0".parse::<KafkaVersion>().unwrap().runs_on_java(25));
     }
 }
