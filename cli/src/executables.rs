@@ -60,7 +60,7 @@ pub(crate) fn executable<'b>(
     service: &Service,
 ) -> Result<&'b Path, Failure> {
     let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);
-    let binary = crates.map(|crates| crates.binary).unwrap_or_default();
+    let binary = crates.map_or_default(|crates| crates.binary);
     Ok(built.executables.get(&binary).ok_or_else(|| services::no_executable(&service.name, &binary))?)
 }
 

@@ -205,7 +205,7 @@ async fn attempt(
         Event::CopyingRecords { step, copied, records } => copying.records(step, copied, records),
         Event::Snapshotting { step, status, .. } => copying.snapshot(step, status),
         Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
-            let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+            let note = note.as_ref().map_or_default(|note| format!(" ({note})"));
             terminal.step("Applied", &format!("{step}{note}"));
         }
         Event::Throttled { topics, wait, .. } => terminal.step(

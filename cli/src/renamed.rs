@@ -107,7 +107,7 @@ fn require_offsets_decision(service: &Service, here: &OrphanedPackage) -> Result
     if !has_new_group {
         return Ok(());
     }
-    let (name, group) = (&service.name, service.group().map(ToString::to_string).unwrap_or_default());
+    let (name, group) = (&service.name, service.group().map_or_default(ToString::to_string));
     Err(Failure::findings(format!(
         "`{name}` has the code of `{earlier}`, but the manifest does not say whether it resumes from that service's \
          offsets"

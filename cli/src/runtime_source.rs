@@ -85,7 +85,7 @@ fn package(path: &str, manifest: &str, source: &Dir<'_>) -> Vec<File> {
 /// package whose declared features differ.
 fn with_digest(manifest: &str, source: &[File]) -> String {
     let hash = source.iter().fold(Sha256::new(), |hash, file| hash.chain_update(&file.text));
-    let digest = format!("{:x}", hash.finalize());
+    let digest = hex::encode(hash.finalize());
     let feature = format!("# Makes cargo rebuild this package when its source differs.\nsource-{} = []", &digest[..16]);
     manifest.replacen("[features]\n", &format!("[features]\n{feature}\n"), 1)
 }

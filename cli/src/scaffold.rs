@@ -14,7 +14,7 @@ use crate::terminal::Terminal;
 pub(crate) fn name_for(folder: &Path) -> Result<TopologyName, Failure> {
     // `.` has no file name, but its absolute path has.
     let whole = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let last = whole.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let last = whole.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
     let name: TopologyName = last.parse().map_err(|reason| {
         Failure::usage(format!("`{last}` is not a valid topology name: it {reason}"))
             .help("choose a name of lower-case letters, digits and `-`, such as `order-system`")

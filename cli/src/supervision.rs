@@ -100,7 +100,7 @@ impl EventPrinter {
     }
 
     fn state(&self, name: &str, old: Phase, new: Phase, detail: Option<&str>) {
-        let detail = detail.map(|detail| format!(": {detail}")).unwrap_or_default();
+        let detail = detail.map_or_default(|detail| format!(": {detail}"));
         match new {
             Phase::CrashLooping => {
                 self.terminal.report(&format!("{name} is in a crash loop{detail}; see `topology logs {name}`"));

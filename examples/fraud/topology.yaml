@@ -1,6 +1,6 @@
 # Fraud detection with a service in each language, two teams and a platform policy: `checkout` (Java) takes payments, `scorer`
 # (Python) decides on them, and `ledger` (Rust) books them. `docs/guides/other-languages.md` builds the same services step by step.
-# It needs Python 3.11, a JDK 17 and Maven. Run `topology up` to start it.
+# It needs Python 3.15, JDK 25 and Maven. Run `topology up` to start it.
 topology: fraud
 version: 2
 include: [teams/*/team.yaml, policies.yaml]

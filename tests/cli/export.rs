@@ -169,7 +169,7 @@ fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
     let list = exports.path().join("others.json");
     fs::write(&list, others).expect("the directory is writable");
     let (keda, _) =
-        output_of(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", node_modules()));
+        output_of(Command::new("node").arg(tests.join("node/keda.mjs")).arg(&list).env("NODE_PATH", node_modules()));
     let mut java = Command::new("java");
     java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
     let (strimzi, _) = output_of(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));

@@ -72,7 +72,13 @@ fn only_a_library_that_asks_for_spring_has_it() {
     assert_contains(&pom(root, "generated/java"), &["<artifactId>spring-boot<", "<scope>provided<"]);
     assert!(annotation.exists());
 
-    project::edit(&root.join("topology.yaml"), &keys, "");
+    let with_meters = keys.replace("true", "true, dependencies: ['io.micrometer:micrometer-core:1.18.1']");
+    project::edit(&root.join("topology.yaml"), &keys, &with_meters);
+    binary::run(root, &["generate"]).expect_code(0);
+    assert_eq!(pom(root, "generated/java").matches("micrometer-core").count(), 1);
+    assert_contains(&pom(root, "generated/java"), &["<version>1.18.1<", "<artifactId>spring-boot<"]);
+
+    project::edit(&root.join("topology.yaml"), &with_meters, "");
     binary::run(root, &["generate"]).expect_code(0);
     assert!(!pom(root, "generated/java").contains("spring") && !annotation.exists());
 }

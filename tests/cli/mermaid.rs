@@ -44,9 +44,13 @@ fn mermaid_renders_every_view_in_a_browser() {
     }
 }
 
-/// Renders a Mermaid diagram, and returns the text of its nodes.
+/// Renders a Mermaid diagram, and returns the text of its nodes, with wrapped lines joined again.
 fn rendered_text(browser: &mut Browser, mermaid: &str) -> String {
-    let read = "({ svg }) => new DOMParser().parseFromString(svg, 'text/html').querySelector('.nodes').textContent";
+    let read = "({ svg }) => {
+        const nodes = new DOMParser().parseFromString(svg, 'text/html').querySelector('.nodes');
+        const texts = (node) => node.nodeType === Node.TEXT_NODE ? [node.data] : [...node.childNodes].flatMap(texts);
+        return texts(nodes).join(' ').replaceAll('- ', '-');
+    }";
     let rendered = browser.evaluate(&format!("mermaid.render('picture', {}).then({read})", json!(mermaid)));
     rendered.as_str().expect("a string").to_owned()
 }

@@ -160,7 +160,7 @@ fn environment(workflow: &Path, variables: &[(&str, &str)]) -> BTreeMap<String, 
         serde_yaml::from_value(yaml(workflow)["env"].clone()).expect("the workflow has an environment");
     for value in environment.values_mut() {
         let variable = variables.iter().find(|(name, _)| *value == format!("${{{{ vars.{name} }}}}"));
-        *value = variable.map(|(_, text)| (*text).to_owned()).unwrap_or_default();
+        *value = variable.map_or_default(|(_, text)| (*text).to_owned());
     }
     environment
 }

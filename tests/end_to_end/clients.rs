@@ -31,7 +31,7 @@ pub(crate) fn produce_order(scenario: &mut Scenario, id: &str) -> u32 {
         ("customer", Avro::String("test".to_owned())),
         ("region", Avro::Enum(0, "EU".to_owned())),
         ("status", Avro::Enum(1, "PAID".to_owned())),
-        ("amount", Avro::Decimal(1250_i16.to_be_bytes().into())),
+        ("amount", Avro::Decimal(apache_avro::Decimal::new(1250_i16.to_be_bytes()).expect("two bytes are a decimal"))),
         ("lines", Avro::Array(Vec::new())),
         ("note", Avro::Union(1, Box::new(Avro::String("from another client".to_owned())))),
         ("created_at", Avro::TimestampMillis(i64::try_from(now).expect("the timestamp fits"))),

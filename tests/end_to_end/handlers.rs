@@ -74,5 +74,5 @@ fn steps(folder: &Path) -> Vec<Step> {
 /// The complete lines of a service's log.
 fn log(folder: &Path, service: &str) -> String {
     let log = fs::read_to_string(folder.join(format!(".topology/local/logs/{service}.log"))).unwrap_or_default();
-    log.rsplit_once('\n').map(|(lines, _)| lines.to_owned()).unwrap_or_default()
+    log.rsplit_once('\n').map_or_default(|(lines, _)| lines.to_owned())
 }

@@ -37,7 +37,7 @@ impl Oracle {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
-            .expect("the tests need Java 17");
+            .expect("the tests need Java");
         let requests = process.stdin.take().expect("stdin is piped");
         let responses = BufReader::new(process.stdout.take().expect("stdout is piped"));
         Self { _process: process, pipes: Mutex::new(Pipes { requests, responses }) }

@@ -27,7 +27,7 @@ use topology_tests::console;
 use topology_tests::process::ChildGuard;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
-use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::tls::{Certificate, RootCerts};
 
 use crate::project::TestProject;
 
@@ -278,7 +278,7 @@ fn assert_tls_is_served(project: &TestProject) {
     }
     let console = Console::start_with(project, &["--tls-cert", "console.pem", "--tls-key", "console.key"], &[]);
     let roots = RootCerts::new_with_certs(&[Certificate::from_der(certified.cert.der()).to_owned()]);
-    let tls = TlsConfig::builder().root_certs(roots).build();
+    let tls = auth::internal::tls_builder().root_certs(roots).build();
     let trusting: ureq::Agent = ureq::Agent::config_builder().tls_config(tls).build().into();
     assert!(console.address.starts_with("https://"), "{}", console.address);
     assert_eq!(trusting.get(&console.address).call().expect("the certificate is trusted").status(), 200);

@@ -30,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn run(target: &Target) {
     // Another test in this process may already have installed the provider.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    drop((*auth::internal::crypto_provider()).clone().install_default());
     block_on(async {
         avro(target).await;
         json_schema(target).await;
@@ -92,7 +92,7 @@ async fn avro(target: &Target) {
     let mut read = Vec::new();
     for message in received(target, &topic, 2).await {
         let decoded = decoder.decode(message.payload()).await.expect("the value decodes");
-        read.push(apache_avro::from_value::<Value>(&decoded.value).expect("the value converts to JSON"));
+        read.push(converter_avro::from_value::<Value>(&decoded.value).expect("the value converts to JSON"));
     }
     assert_eq!(read, [order.clone(), noted.clone()]);
 
@@ -121,7 +121,7 @@ async fn avro(target: &Target) {
     let headers = message.headers().expect("the record has a header");
     let guid = headers.get(0).value;
     let decoded = decoder.decode_with_header_id(guid, message.payload()).await.expect("the GUID is known");
-    assert_eq!(apache_avro::from_value::<Value>(&decoded.value).expect("the value converts to JSON"), noted);
+    assert_eq!(converter_avro::from_value::<Value>(&decoded.value).expect("the value converts to JSON"), noted);
 }
 
 async fn json_schema(target: &Target) {

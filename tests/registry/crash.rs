@@ -31,7 +31,6 @@ fn killed_leaders_lose_no_schema_and_reuse_no_id() {
     survive_kills(&Cluster::start().servers, kills);
 }
 
-#[expect(clippy::print_stdout, reason = "the soak run reports its counts")]
 pub(crate) fn survive_kills(servers: &str, kills: usize) {
     let mut registries: Vec<Registry> = (0..3).map(|_| start_registry(servers, &[])).collect();
     let urls: Vec<String> = registries.iter().map(|registry| registry.url.clone()).collect();

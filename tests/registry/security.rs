@@ -196,6 +196,6 @@ pub(crate) fn status(path: &str, certificate: &Path, port: u16) -> Result<u16, S
 pub(crate) fn client_trusting(certificate: &Path) -> Result<ureq::Agent, String> {
     let text = std::fs::read(certificate).map_err(|error| error.to_string())?;
     let root = ureq::tls::Certificate::from_pem(&text).map_err(|error| error.to_string())?;
-    let tls = ureq::tls::TlsConfig::builder().root_certs(ureq::tls::RootCerts::new_with_certs(&[root])).build();
+    let tls = auth::internal::tls_builder().root_certs(ureq::tls::RootCerts::new_with_certs(&[root])).build();
     Ok(ureq::Agent::config_builder().tls_config(tls).http_status_as_error(false).build().into())
 }

@@ -57,7 +57,7 @@ fn disagreement(text: &str, references: &[String], java: &Value) -> Option<Strin
         // Java turns a number into a symbol without a name, which no data can contain.
         Err(error) if error.contains("the name of this symbol must be a string") => return None,
         Err(error) => {
-            return Some(format!("lenient: {error}\n  java: {java_lenient}")).filter(|_| java_lenient.is_empty());
+            return java_lenient.is_empty().then(|| format!("lenient: {error}\n  java: {java_lenient}"));
         }
     };
     // Java accepted such an undefined name before 1.12, so stored schemas may have one.

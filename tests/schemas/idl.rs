@@ -67,8 +67,10 @@ fn disagreement(ours: &Result<Document, String>, java: &Value) -> Option<String>
         (Ok(ours), None) if theirs == Some(&ours.canonical()) => None,
         (Ok(ours), None) => Some(format!("ours: {}\njava: {java}", ours.canonical())),
         // This is a disagreement unless every error has an entry in `EXPLAINED`.
-        (Err(ours), None) => Some(format!("ours rejects: {ours}"))
-            .filter(|_| !ours.lines().all(|error| EXPLAINED.iter().any(|(fragment, _)| error.contains(fragment)))),
+        (Err(ours), None) => {
+            let is_explained = |error: &str| EXPLAINED.iter().any(|(fragment, _)| error.contains(fragment));
+            (!ours.lines().all(is_explained)).then(|| format!("ours rejects: {ours}"))
+        }
     }
 }
 

@@ -3,7 +3,6 @@
 //!
 //! Whatever crashes, the total balance stays constant. Each transfer is credited once, and no account is overdrawn. A
 //! command takes effect once, whether it was acknowledged at once or retried after a missing reply.
-#![expect(clippy::print_stdout, reason = "services report to the test on stdout, and a long run prints statistics")]
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;

@@ -1,5 +1,4 @@
 //! Stateful processors under load and random kills: each count is correct, and is emitted once.
-#![expect(clippy::print_stdout, reason = "a long run prints statistics")]
 
 use std::collections::BTreeMap;
 use std::fs::File;

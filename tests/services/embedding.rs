@@ -57,7 +57,6 @@ pub(crate) fn several_services_share_a_process_and_leave_nothing_behind() {
 }
 
 /// Starts and stops a producer, two instances of a stateful processor and a consumer, on each kind of runtime.
-#[expect(clippy::print_stdout, reason = "the test waits for this output")]
 pub(crate) fn application() -> ExitCode {
     let handled = || {
         let status = std::fs::read_to_string("/proc/self/status").expect("/proc is readable");

@@ -1,5 +1,4 @@
 //! The services that this binary can run as, one for each role. They are written as generated services are.
-#![expect(clippy::print_stdout, reason = "services report to the test on stdout")]
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;

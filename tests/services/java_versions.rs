@@ -28,6 +28,8 @@ const UNIT_TESTS: [&str; 8] =
 
 /// An application with the library on its class path, and a cluster to which the manifest is applied.
 struct Application {
+    /// The directory of `java` and `javac`; empty for those on the `PATH`.
+    jdk: PathBuf,
     project: PathBuf,
     libraries: PathBuf,
     class_path: String,
@@ -38,7 +40,8 @@ struct Application {
 }
 
 pub(crate) fn the_oldest_libraries_work() {
-    let application = Application::with("oldest");
+    let jdk = std::env::var_os("TOPOLOGY_TEST_OLDEST_JAVA").expect("`cargo xtask test` installs it").into();
+    let application = Application { jdk, ..Application::with("oldest") };
     application.pass_junit_tests(&test_libraries());
     application.consume_as_a_static_member();
 }
@@ -77,7 +80,7 @@ impl Application {
         let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str()), (REGISTRY_URL, registry.url.as_str())];
         binary::run_with(&project, &["apply", "--yes"], &variables).expect_code(0);
         let folder = tempfile::tempdir().expect("a temporary directory can be created");
-        Self { project, libraries, class_path, folder, registry, cluster }
+        Self { jdk: PathBuf::new(), project, libraries, class_path, folder, registry, cluster }
     }
 
     fn source(&self, class: &str) -> PathBuf {
@@ -86,7 +89,7 @@ impl Application {
 
     /// `java` or `javac`.
     fn command(&self, program: &str) -> Command {
-        let mut command = Command::new(program);
+        let mut command = Command::new(self.jdk.join(program));
         command.args(["-cp", &self.class_path]).current_dir(self.folder.path());
         command.env("JAVA_TOOL_OPTIONS", project::JVM_OPTIONS);
         command

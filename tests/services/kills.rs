@@ -2,7 +2,6 @@
 //!
 //! `TOPOLOGY_TEST_KILLS` sets the number of kills on each cluster, and `TOPOLOGY_TEST_SEED` changes their order:
 //! `TOPOLOGY_TEST_KILLS=200 cargo test --package topology-tests --test services -- kills_lose`
-#![expect(clippy::print_stdout, reason = "a long run prints statistics")]
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -244,7 +244,6 @@ pub(crate) fn a_new_ttl_upstream_of_an_aggregation_needs_a_migration() {
     expect_best(start(JOINS, "0", &cluster, &[]), 5);
 }
 
-#[expect(clippy::print_stdout, reason = "the log of the test has the figures")]
 pub(crate) fn memory_and_changelogs_stay_level_with_ever_new_keys() {
     const KEYS: i64 = 20_000;
     let (cluster, producer) = cluster();

@@ -1,6 +1,6 @@
 //! Runs Apicurio Registry in memory.
 //!
-//! Its archive comes from Maven Central. Version 3.0.9 is the newest that runs on Java 17.
+//! Its archive comes from Maven Central.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};

@@ -25,7 +25,9 @@ pub fn path() -> PathBuf {
         return path.into();
     }
     let test = std::env::current_exe().expect("a test knows its own path");
-    let path = test.ancestors().nth(2).expect("the test binary is in target/debug/deps").join("topology");
+    let units =
+        test.ancestors().find(|path| path.ends_with("build")).expect("the test binary is in target/debug/build");
+    let path = units.with_file_name("topology");
     assert!(path.exists(), "{} is not built: run `cargo build` first", path.display());
     path
 }

@@ -69,7 +69,7 @@ impl Specification {
         };
         let mounts = items(&container["volumeMounts"]).iter().map(|mount| {
             let volume = items(&pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"]);
-            (text(&mount["mountPath"]).to_owned(), volume.map(files).unwrap_or_default())
+            (text(&mount["mountPath"]).to_owned(), volume.map_or_default(files))
         });
         let arguments = items(&container["command"]).iter().skip(1).chain(items(&container["args"]));
         Self {

@@ -133,7 +133,6 @@ pub fn unpack(file: &Path, folder: &Path) {
 }
 
 /// Calls `check` with a copy of the archive `name` of each release, or records what `write` puts into a directory.
-#[expect(clippy::print_stdout, reason = "the output of a failed test names the release")]
 pub fn sample(name: &str, write: impl FnOnce(&Path), check: impl Fn(&Path)) {
     let temporary = || tempfile::tempdir().expect("a temporary directory can be created");
     if is_recording() {

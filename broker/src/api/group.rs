@@ -80,7 +80,7 @@ impl Groups {
 
     /// Replaces a group's membership state, and retains its offsets.
     pub(crate) fn replace(&mut self, id: &str, kind: Kind) {
-        let offsets = self.all.remove(id).map(|current| current.offsets).unwrap_or_default();
+        let offsets = self.all.remove(id).map_or_default(|current| current.offsets);
         self.all.insert(id.to_owned(), Group { kind, offsets });
     }
 

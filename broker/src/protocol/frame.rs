@@ -89,7 +89,7 @@ pub(crate) fn read(mut frame: Bytes) -> Result<Request, FrameError> {
     } else {
         None
     };
-    let client_id = header.client_id.map(|id| id.to_string()).unwrap_or_default();
+    let client_id = header.client_id.map_or_default(|id| id.to_string());
     Ok(Request { api, version, correlation: header.correlation_id, client_id, body })
 }
 

@@ -193,7 +193,7 @@ impl Cluster {
     /// Returns the bootstrap servers of the named listener, or an empty string if there is no such listener.
     pub fn bootstrap_servers_of(&self, listener: &str) -> String {
         let of = self.started.listeners.get(listener);
-        of.map(|addresses| addresses.values().cloned().collect::<Vec<_>>().join(",")).unwrap_or_default()
+        of.map_or_default(|addresses| addresses.values().cloned().collect::<Vec<_>>().join(","))
     }
 
     /// Returns the `host:port` of each broker, by broker id.

@@ -47,7 +47,7 @@ fn summary(command: &Command, name: &str) -> String {
         debug_assert_eq!(name, HELP);
         return "Print this message or the help of a command".to_owned();
     };
-    let about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
+    let about = subcommand.get_about().map_or_default(ToString::to_string);
     let aliases: Vec<&str> = subcommand.get_visible_aliases().collect();
     if aliases.is_empty() { about } else { format!("{about} [alias: {}]", aliases.join(", ")) }
 }

@@ -19,8 +19,8 @@ use worktree::Files;
 
 use super::Profile;
 
-/// The subdirectories that have a crate's files. The fingerprints are last, so that Cargo trusts no incomplete crate.
-const SUBDIRECTORIES: [&str; 3] = ["build", "deps", ".fingerprint"];
+/// The subdirectory in which Cargo keeps each unit of a build, with its fingerprint, as `PACKAGE/HASH`.
+const UNITS: &str = "build";
 
 /// The archive for a build directory that has no build of a profile yet.
 #[derive(Debug)]
@@ -36,13 +36,13 @@ impl DependencyCache {
     /// Returns `None` unless this is a first build. `cargo` is the command to run in the project directory.
     pub(super) async fn for_first_build(build_directory: &Path, profile: Profile, cargo: Helper) -> Option<Self> {
         let artifacts = build_directory.join(profile.folder());
-        if Files::NAMED.list(artifacts.join(".fingerprint")).is_ok_and(|crates| !crates.is_empty()) {
+        if Files::NAMED.list(artifacts.join(UNITS)).is_ok_and(|crates| !crates.is_empty()) {
             return None;
         }
         let mut toolchain = Sha256::new();
         cargo.args(["--version", "--verbose"]).run(|_, line| toolchain.update(line)).await.ok()?;
         let directory = user_cache()?.join("topology/dependencies").join(profile.folder());
-        let archive = directory.join(format!("{:.16x}.tar", toolchain.finalize()));
+        let archive = directory.join(format!("{}.tar", hex::encode(&toolchain.finalize()[..8])));
         Some(Self { artifacts, directory, archive })
     }
 
@@ -50,11 +50,10 @@ impl DependencyCache {
     pub(super) fn restore(&self) -> io::Result<()> {
         let Ok(archive) = Files::TRUSTED.open_regular(&self.archive) else { return Ok(()) };
         let partial = self.artifacts.join(format!("partial-{}", std::process::id()));
-        let install = |name: &&str| Files::NAMED.rename(partial.join(name), self.artifacts.join(name));
         let restored = Files::NAMED
             .create_directory(&partial)
             .and_then(|()| tar::Archive::new(BufReader::new(archive)).unpack(&partial))
-            .and_then(|()| SUBDIRECTORIES.iter().try_for_each(install));
+            .and_then(|()| Files::NAMED.rename(partial.join(UNITS), self.artifacts.join(UNITS)));
         drop(Files::NAMED.remove_tree(&partial));
         restored
     }
@@ -79,18 +78,9 @@ impl DependencyCache {
         let file = Files::TRUSTED.open_with(path, File::options().write(true).create_new(true))?;
         let mut archive = tar::Builder::new(BufWriter::new(file));
         archive.follow_symlinks(false);
-        for subdirectory in SUBDIRECTORIES {
-            for entry in Files::NAMED.list(self.artifacts.join(subdirectory))? {
-                let name = Path::new(subdirectory).join(&entry.name);
-                if !hash(&name).is_some_and(|hash| crates.hashes.contains(hash)) {
-                    continue;
-                }
-                if entry.kind.is_dir() {
-                    archive.append_dir_all(&name, self.artifacts.join(&name))?;
-                } else {
-                    archive.append_path_with_name(self.artifacts.join(&name), &name)?;
-                }
-            }
+        for unit in &crates.units {
+            let name = Path::new(UNITS).join(unit);
+            archive.append_dir_all(&name, self.artifacts.join(&name))?;
         }
         archive.into_inner()?.into_inner()?.sync_all()
     }
@@ -103,8 +93,8 @@ impl DependencyCache {
 /// The crates of a build that come from a registry, and so never change.
 #[derive(Debug, Default)]
 pub(super) struct ThirdPartyCrates {
-    /// The hashes with which Cargo names the files of each library, each build script and each run of one.
-    hashes: BTreeSet<String>,
+    /// The directory in [`UNITS`] of each library, each build script and each run of one.
+    units: BTreeSet<PathBuf>,
     has_compiled_any: bool,
 }
 
@@ -117,12 +107,13 @@ impl ThirdPartyCrates {
         }
         self.has_compiled_any |= message["fresh"] == false;
         let path = message["filenames"][0].as_str().or(message["out_dir"].as_str()).unwrap_or_default();
-        self.hashes.extend(Path::new(path).ancestors().take(2).find_map(hash).map(str::to_owned));
+        self.units.extend(unit(Path::new(path)));
     }
 }
 
-/// The hash in a name such as `libserde-0123456789abcdef.rlib`.
-fn hash(path: &Path) -> Option<&str> {
-    let (_, hash) = path.file_stem()?.to_str()?.rsplit_once('-')?;
-    (hash.len() == 16 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(hash)
+/// The `PACKAGE/HASH` in a path such as `build/serde/0123456789abcdef/out/libserde-0123456789abcdef.rlib`.
+fn unit(path: &Path) -> Option<PathBuf> {
+    let unit = path.ancestors().find(|path| path.ends_with("out"))?.parent()?;
+    let units = unit.ancestors().nth(2).filter(|path| path.ends_with(UNITS))?;
+    unit.strip_prefix(units).ok().map(Path::to_owned)
 }

@@ -114,7 +114,7 @@ fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) ->
     }
     let rows = known.iter().map(|(acl, acls)| {
         let host = (acl.host != Acl::ANY_HOST).then_some(acl.host.as_str());
-        let from = host.map(|host| format!(" from {host}")).unwrap_or_default();
+        let from = host.map_or_default(|host| format!(" from {host}"));
         Row {
             what: format!("{}{}{from}", if acl.is_denial { "not " } else { "" }, acl.right),
             document: json!(acl.right),

@@ -147,7 +147,7 @@ fn lags(
     ConnectorListing { connectors, .. }: &ConnectorListing,
 ) -> Result<Vec<Option<Quantity>>, Failure> {
     let mut subscriptions =
-        operate::internal::context::manifest_of(context).map(provision::internal::subscriptions).unwrap_or_default();
+        operate::internal::context::manifest_of(context).map_or_default(provision::internal::subscriptions);
     subscriptions.retain(|known| connectors.iter().any(|sink| sink.group.as_deref() == Some(known.group.as_str())));
     if subscriptions.is_empty() {
         return Ok(vec![None; connectors.len()]);

@@ -178,7 +178,7 @@ fn details(letter: &DeadLetter) -> String {
             }
             None => format!("{:#}", content[side]).replace('\n', "\n           "),
         };
-        let note = part.unknown_fields().map(|note| format!(" ({note})")).unwrap_or_default();
+        let note = part.unknown_fields().map_or_default(|note| format!(" ({note})"));
         text += &format!("  {side:<8} {shown}{note}\n");
     }
     if content["headers"].as_object().is_some_and(|headers| !headers.is_empty()) {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use codegen::internal::project::{OLDEST_PYTHON, Starter, new_project_in};
+use codegen::internal::project::{Starter, new_project_in};
 use launch::proc::identity::RunId;
 
 use crate::args::{NewArgs, NewLanguage};
@@ -11,6 +11,9 @@ use crate::failure::Failure;
 use crate::terminal::Terminal;
 use crate::toolchain::python::interpreter;
 use crate::{interrupt, scaffold};
+
+/// The version that a new project declares on a machine without Python.
+const NEWEST_PYTHON: &str = "3.15";
 
 pub(crate) fn run(args: &NewArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let folder = &args.folder;
@@ -31,5 +34,5 @@ pub(crate) fn run(args: &NewArgs, terminal: Terminal) -> Result<ExitStatus, Fail
 fn installed_python(folder: &Path) -> Result<String, Failure> {
     let run = RunId::new().map_err(|error| Failure::environment("Python could not be started").because(&error))?;
     let found = interrupt::block_on(async { Ok::<_, Failure>(Box::pin(interpreter::find(folder, &run)).await.ok()) })?;
-    Ok(found.and_then(|python| python.minor_version()).unwrap_or_else(|| OLDEST_PYTHON.to_owned()))
+    Ok(found.and_then(|python| python.minor_version()).unwrap_or_else(|| NEWEST_PYTHON.to_owned()))
 }

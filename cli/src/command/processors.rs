@@ -156,7 +156,7 @@ fn instances(
     };
     let environment = scope.global.environment(topology)?;
     let state = processes::state(folder)?.filter(|state| state.environment == environment.name.as_str());
-    Ok(Instances::Supervised(state.map(|state| processes::addresses(&state, &args.processor)).unwrap_or_default()))
+    Ok(Instances::Supervised(state.map_or_default(|state| processes::addresses(&state, &args.processor))))
 }
 
 fn topic_table(ProcessorReport { processor, topics, .. }: &ProcessorReport) -> String {
@@ -218,7 +218,7 @@ fn diagram(topology: &Topology, service: &Service, report: &ProcessorReport) -> 
             None => "missing".to_owned(),
         }
     };
-    topology::internal::graph::flow(topology, service, size).map(|graph| graph.mermaid()).unwrap_or_default()
+    topology::internal::graph::flow(topology, service, size).map_or_default(|graph| graph.mermaid())
 }
 
 fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {

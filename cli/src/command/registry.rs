@@ -36,7 +36,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     let connection = args.login_from_env.then(|| connect::named(&args.bootstrap_servers, None)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
     config.client_properties.extend(connection.iter().flat_map(operate::internal::context::properties));
-    let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();
+    let credentials = connection.map_or_default(|connection| connection.credentials().clone());
     credentials.certificate().and_then(|_| credentials.token()).map_err(provision::Error::from)?;
     config.listen = args.listen;
     config.topic = args.topic;

@@ -57,7 +57,7 @@ fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, 
         Format::Human => {
             let (id, invocation, began, state) = (&run.id, &run.errand, timestamp::text(run.began), state(run));
             let steps = run.to_text(scope.terminal.color_stdout);
-            let revision = revisions.get(id).map(|revision| format!(", revision {revision}")).unwrap_or_default();
+            let revision = revisions.get(id).map_or_default(|revision| format!(", revision {revision}"));
             format!("Run {id}, {invocation}{revision}, started {began}: {state}\n\n{steps}")
         }
     });

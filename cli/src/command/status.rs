@@ -57,7 +57,7 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
     let guests = Guest::all(&project, &status, groups.as_deref().unwrap_or_default());
     match args.format {
         Format::Human => {
-            let connectors = connectors.map(|connectors| connectors_text(&connectors, &groups)).unwrap_or_default();
+            let connectors = connectors.map_or_default(|connectors| connectors_text(&connectors, &groups));
             scope.terminal.result(&(text(&status, &guests, &groups) + &connectors + &failed_brokers(&brokers)));
         }
         Format::Json => {
@@ -195,7 +195,7 @@ fn row(process: &ProcessStatus) -> Vec<String> {
         or_dash(process.usage.map(|usage| format!("{:.0} %", usage.cpu_percent))),
         or_dash(process.usage.map(|usage| format!("{} MB", usage.resident_bytes / 1_000_000))),
         ports.join(", "),
-        record.detail.as_deref().map(shortened).unwrap_or_default(),
+        record.detail.as_deref().map_or_default(shortened),
     ]
 }
 

@@ -14,7 +14,7 @@ const PUBLISH: &str = "curl --fail --netrc-optional --upload-file";
 
 pub(super) fn bundle(topology: &Topology, output: &OutputDirectory) -> Result<Bundle, Failure> {
     let name = format!("{}-schemas", topology.name.value);
-    let version = topology.package().version().map(ToString::to_string).unwrap_or_default();
+    let version = topology.package().version().map_or_default(ToString::to_string);
     let topics: Map<String, Value> =
         topology.topics.iter().map(|it| (it.name.to_string(), topic(topology, it))).collect();
     let index = json!({ "format_version": 1, "topology": topology.name.value, "version": version, "topics": topics });

@@ -31,7 +31,7 @@ pub(crate) fn line(place: &Place, record: &Value, formats: Formats, color: bool)
         }
     };
     let (key, value) = (part(Content::key(record), "-"), part(Content::value(record), "(tombstone)"));
-    let value_type = record[VALUE_TYPE].as_str().map(|name| harmless(name) + " ").unwrap_or_default();
+    let value_type = record[VALUE_TYPE].as_str().map_or_default(|name| harmless(name) + " ");
     let time = record["timestamp"].as_str().unwrap_or("-");
     let transaction = match record["transaction"].as_str() {
         Some("behind_open") => " (behind an open transaction)".to_owned(),
@@ -61,7 +61,7 @@ fn header(content: Content<'_>) -> String {
 
 /// The content with its label; `None` for null. Text needs no label, and binary data is recognizable by its `0x`.
 pub(crate) fn inline(content: Content<'_>, formats: Formats) -> Option<String> {
-    let note = content.unknown_fields().map(|note| format!(" ({note})")).unwrap_or_default();
+    let note = content.unknown_fields().map_or_default(|note| format!(" ({note})"));
     if formats == Formats::Implied
         && let Some(json) = json_in_bytes(content)
     {

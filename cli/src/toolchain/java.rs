@@ -54,7 +54,7 @@ impl Tools {
         };
         let maven = absolute(places.program("mvn")).ok_or_else(|| unusable("`mvn` is not on the PATH"))?;
         let outcome = Helper::new(&maven, run).args(["--batch-mode", "--version"]).run(|_, _| {}).await;
-        let lines = outcome.map(|outcome| outcome.lines).unwrap_or_default();
+        let lines = outcome.map_or_default(|outcome| outcome.lines);
         let version = lines.iter().find_map(|line| line.split_once("Apache Maven ")?.1.split([' ', '\x1b']).next());
         match version {
             None => Err(unusable(&format!("`{}` does not report its version", maven.display()))),
@@ -145,7 +145,7 @@ fn copy(project: &Project, service: &ServiceName) -> io::Result<(PathBuf, String
     for (path, name) in jars {
         let mut bytes = Vec::new();
         files.open_regular(path)?.read_to_end(&mut bytes)?;
-        let digest = format!("{:x}", Sha256::digest(&bytes));
+        let digest = hex::encode(Sha256::digest(&bytes));
         all.update(format!("{} {digest}\n", name.display()));
         let content = store.join(digest);
         if !content.exists() {
@@ -153,7 +153,7 @@ fn copy(project: &Project, service: &ServiceName) -> io::Result<(PathBuf, String
         }
         stored.push((content, name));
     }
-    let digest = format!("{:x}", all.finalize())[..16].to_owned();
+    let digest = hex::encode(&all.finalize()[..8]);
     let folder = store.join(format!("{service}-{digest}"));
     files.create_directory(folder.join("lib"))?;
     for (content, name) in stored.into_iter().filter(|(_, name)| !folder.join(name).exists()) {

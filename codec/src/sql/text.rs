@@ -152,7 +152,7 @@ pub fn rpad(text: &str, characters: i64, fill: &str) -> String {
 
 /// The MD5 hash, in hexadecimal.
 pub fn md5(text: &str) -> String {
-    format!("{:x}", Md5::digest(text))
+    format!("{:032x}", u128::from_be_bytes(Md5::digest(text).into()))
 }
 
 /// The characters in reverse order.

@@ -55,6 +55,7 @@ mod runtime;
 use topology::internal::ir::Topology;
 use topology::internal::rust::definition_keys;
 
+pub(crate) use maven::service_pom;
 pub(crate) use names::default_packages;
 pub use runtime::project as runtime_project;
 

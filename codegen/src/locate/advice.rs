@@ -33,7 +33,7 @@ impl PathStripper {
     pub(super) fn sentence(&self, text: &str) -> String {
         let text = self.strip(text);
         let mut letters = text.chars();
-        let first = letters.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default();
+        let first = letters.next().map_or_default(|first| first.to_uppercase().to_string());
         let stop = if text.ends_with(['.', '?', '!']) { "" } else { "." };
         format!("{first}{}{stop}", letters.as_str())
     }
@@ -118,7 +118,9 @@ fn rustc_help(stripper: &PathStripper, function: &Function<'_>, help: &Message) 
     if admits_nulls {
         return Some("say what a null means, as in `age.is_some_and(|age| age < 18)`".to_owned());
     }
-    if is_internal || help.text.starts_with("the following other types implement") {
+    let lists_implementations =
+        help.text.starts_with("the following other types implement") || help.text.contains("` implements trait `");
+    if is_internal || lists_implementations {
         return None;
     }
     let replacements = help.replacements();

@@ -9,9 +9,12 @@ use topology::name::TopologyName;
 use super::scaffold::GITIGNORE;
 use super::{python_version, workflow};
 use crate::file::File;
-use crate::internal::languages::java::default_packages;
+use crate::internal::languages::java::{default_packages, service_pom};
 use crate::internal::languages::python::workspace;
 use crate::internal::languages::template::fill;
+
+/// The release of Java that the services of a new project use.
+const JAVA: u32 = 25;
 
 /// The language of the services of a new project.
 #[derive(Clone, Debug)]
@@ -90,5 +93,7 @@ fn java(name: &str, namespace: &str) -> Vec<File> {
             include_str!("new/java/RevenueTest.java.txt"),
         ),
     ];
-    files.map(|(path, text)| File::scaffold(fill!(path, package), fill!(text, name, package, events))).into()
+    let files = files.map(|(path, text)| File::scaffold(fill!(path, package), fill!(text, name, package, events)));
+    let pom = |service| File::scaffold(format!("services/{service}/pom.xml"), service_pom(name, service, Some(JAVA)));
+    files.into_iter().chain(["checkout", "revenue"].map(pom)).collect()
 }

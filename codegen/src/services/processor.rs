@@ -62,7 +62,7 @@ fn library(
         (None, None) => "Its logic is the flow in the manifest. Call [`run`] to start it.".to_owned(),
     };
     let head = names.library_head(service, &usage, example);
-    let [enricher, parameter, argument, shared] = enricher.map(with_handler).unwrap_or_default();
+    let [enricher, parameter, argument, shared] = enricher.map_or_default(with_handler);
     let enrichments = flow.enrichments();
     let events = names.crate_exports();
     let constant = names.service_constant(&service.name);
@@ -75,7 +75,7 @@ fn library(
     let [failures, failure_topics] = preamble::failure_topics(names.topology, service).unwrap_or_default();
     let guarantee_doc = format!(" {}", guarantee_text(service, reading.guarantee));
     let error_doc = format!(" {}", preamble::on_error_text(&reading.on_error));
-    let globals = service.processor().map(Processor::globals).unwrap_or_default();
+    let globals = service.processor().map_or_default(Processor::globals);
     let globals = globals.into_iter().map(|topic| names.constant(topic));
     let sinks: BTreeMap<TopicId, _> =
         service.writes().map(|topic| (topic.value, names.constant(topic.value))).collect_map();

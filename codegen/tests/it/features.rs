@@ -64,5 +64,5 @@ fn user(features: &str) -> [File; 2] {
          topology-runtime = {{ path = '{}', features = [{features}] }}\n",
         repository().join("runtime").display()
     );
-    [File::scaffold("Cargo.toml", manifest), File::scaffold("src/lib.rs", "")]
+    [File::scaffold("Cargo.toml", manifest), File::scaffold("src/lib.rs", "use topology_runtime as _;\n")]
 }

@@ -22,8 +22,9 @@ fn the_oldest_and_the_newest_libraries_work_on_every_supported_python() {
     let runtime = repository().join("languages/python");
     let api_tests = repository().join("codegen/tests/projects/python/test_api.py");
     let venv = folder.path().join("venv");
-    for version in ["3.11", "3.12", "3.13"] {
-        for pins in [oldest.clone(), Vec::new()] {
+    for version in ["3.11", "3.12", "3.13", "3.14", "3.15"] {
+        // The oldest `confluent-kafka` has no wheel for a later Python.
+        for pins in (version <= "3.13").then(|| oldest.clone()).into_iter().chain([Vec::new()]) {
             run(Command::new(interpreter(version)).args(["-m", "venv", "--clear"]).arg(&venv));
             let install = ["install", "--no-compile", "--only-binary=:all:", "pytest", "fastavro", "grpcio-tools"];
             run(Command::new(venv.join("bin/pip")).args(install).args([&runtime, &package]).args(pins));

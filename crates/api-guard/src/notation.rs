@@ -94,7 +94,7 @@ impl<'a> Notation<'a> {
             match &parameter.kind {
                 GenericParamDefKind::Type { is_synthetic: true, .. } => {}
                 GenericParamDefKind::Type { bounds, default, .. } => {
-                    let default = default.as_ref().map(|default| self.of_type(default)).unwrap_or_default();
+                    let default = default.as_ref().map_or_default(|default| self.of_type(default));
                     parameters.push(format!("{name}{}", enclose(" = ", &default, "")));
                     conditions.extend(bounds.iter().map(|bound| format!("{name}: {}", self.bound(bound))));
                 }
@@ -198,7 +198,7 @@ impl<'a> Notation<'a> {
     }
 
     fn output(&self, output: Option<&Type>) -> String {
-        output.map(|output| format!(" -> {}", self.of_type(output))).unwrap_or_default()
+        output.map_or_default(|output| format!(" -> {}", self.of_type(output)))
     }
 }
 

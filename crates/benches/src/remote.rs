@@ -32,7 +32,7 @@ pub fn http(url: &str) -> String {
 
 /// The traffic of the measured programs since the previous call.
 pub fn take_traffic() -> Traffic {
-    NETWORK.as_ref().map(Network::take_traffic).unwrap_or_default()
+    NETWORK.as_ref().map_or_default(Network::take_traffic)
 }
 
 /// With `--traffic`, prints the requests and bytes since the previous call.

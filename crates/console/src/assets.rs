@@ -9,7 +9,7 @@ use axum::Router;
 use axum::extract::RawQuery;
 use axum::http::header;
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 const STYLE: &str = concat!(
     include_str!("assets/console.css"),

@@ -37,7 +37,7 @@ fn route_uri(uri: &Uri, prefix: &str) -> Option<Uri> {
         Some(rest) if rest.starts_with('/') => rest,
         _ => uri.path(),
     };
-    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let query = uri.query().map_or_default(|query| format!("?{query}"));
     (ui::route_path(path) + &query).parse().ok()
 }
 
@@ -149,7 +149,7 @@ mod tests {
                 a href="#top" {} a href="https://example.com/" {} form method="post" action=(url) {}
             }
         };
-        assert_eq!(Links { prefix: "/kafka", range: None }.page(&page("").0), page("/kafka").0);
+        assert_eq!(Links { prefix: "/kafka", range: None }.page(&page("").into_string()), page("/kafka").into_string());
     }
 
     #[test]
@@ -160,7 +160,7 @@ mod tests {
             a href="/a?range=1h#b" {} a href="/a?b=c&range=1h" {} a href="/a?b=c&range=6h" {}
             form { input type="hidden" name="range" value="1h"; } script src="/a" {}
         };
-        assert_eq!(links.page(&page.0), expected.0);
-        assert_eq!(links.page(&expected.0), expected.0);
+        assert_eq!(links.page(&page.clone().into_string()), expected.clone().into_string());
+        assert_eq!(links.page(&expected.clone().into_string()), expected.clone().into_string());
     }
 }

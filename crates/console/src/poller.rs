@@ -180,7 +180,7 @@ impl PolledState {
         self.groups.values_mut().for_each(|tracked| tracked.index = None);
         let sinks = self.topology.iter().flat_map(|topology| topology.sinks());
         let sinks: BTreeSet<String> = sinks.map(|(_, group)| group.to_string()).collect();
-        let interval = self.topology.as_ref().map(|topology| topology.sink_commit_interval()).unwrap_or_default();
+        let interval = self.topology.as_ref().map_or_default(|topology| topology.sink_commit_interval());
         for (index, (status, backlog)) in sample.groups.iter().flatten().zip(&mut report.groups).enumerate() {
             let tracked = match self.groups.get_mut(&status.group) {
                 Some(tracked) => tracked,

@@ -134,7 +134,7 @@ impl FromRequestParts<Arc<Console>> for View {
         let problems = attention::problems(&polled);
         let alerts = Alerts {
             problems: problems.len(),
-            problem_tone: problems.first().map(|reason| reason.severity.tone()).unwrap_or_default(),
+            problem_tone: problems.first().map_or_default(|reason| reason.severity.tone()),
             // A badge has no room for an age.
             dead_letters: polled
                 .dead_letters

@@ -61,7 +61,7 @@ async fn check_access(State(guard): State<Guard>, request: Request, next: Next) 
     if guard.is_authorized(request.headers()) {
         next.run(request).await
     } else if guard.access.token.is_some() {
-        let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+        let query = request.uri().query().map_or_default(|query| format!("?{query}"));
         let link = ui::link_path(request.uri().path()) + &query;
         // The redirect after signing in cannot repeat a POST.
         challenge(ui::login(if request.method() == Method::GET { &link } else { "/" }, None))

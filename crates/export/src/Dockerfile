@@ -3,7 +3,7 @@
 {{commands}}
 
 # This stage builds all services, and is cached for the remaining images.
-FROM rust:1.95-trixie AS build
+FROM rust:1.100-trixie AS build
 WORKDIR {{folder}}
 COPY . /build
 # Cargo compares modification times, which COPY preserves. Without `touch`, it could reuse the build of another checkout.

@@ -4,7 +4,7 @@
 # For Strimzi, BASE must be the Kafka image of your operator's version. Compose passes the image of Apache Kafka.
 ARG BASE={{base}}
 
-FROM maven:3.9-eclipse-temurin-17 AS plugins
+FROM maven:3.10-eclipse-temurin-25 AS plugins
 RUN --mount=type=bind,target=/context --mount=type=cache,sharing=locked,target=/var/cache/maven <<'END'
 set -eu
 export MAVEN_OPTS=-Dmaven.repo.local=/var/cache/maven

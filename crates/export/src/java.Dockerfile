@@ -3,7 +3,7 @@
 {{commands}}
 # For a private Maven repository, add `--secret id=maven,src=$HOME/.m2/settings.xml`.
 
-FROM maven:3.9-eclipse-temurin-17 AS build
+FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /build
 COPY . /build
 # This step builds all services, and is cached for the remaining images.
@@ -15,7 +15,7 @@ RUN cd "services/${SERVICE:?pass --build-arg SERVICE=NAME}/target" \
     && mkdir -p lib /service \
     && cp -r service.jar lib /service/
 
-FROM eclipse-temurin:17-jre
+FROM eclipse-temurin:25-jre
 COPY --from=build /service /service
 WORKDIR /service
 USER 10001:10001

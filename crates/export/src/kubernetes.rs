@@ -202,7 +202,7 @@ impl System<'_> {
         let Some(kafka) = &self.kafka else { return Ok(Content::default()) };
         let header = "The users and their ACLs, for the Strimzi User Operator. It stores each password or certificate in a \
              Secret named after the user.";
-        let console = self.console.map(|_| crate::console::acls(self.topology, self.resources)).unwrap_or_default();
+        let console = self.console.map_or_default(|_| crate::console::acls(self.topology, self.resources));
         Ok(Content::new(header, kafka.users(self.topology, &console)?))
     }
 

@@ -298,7 +298,7 @@ SystemCallFilter=@system-service
 
 fn capital(word: &str) -> String {
     let mut letters = word.chars();
-    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+    letters.next().map_or_default(|first| first.to_uppercase().chain(letters).collect())
 }
 
 /// Formats text for `Description=`, which must be one line and has no backslash escapes.

@@ -43,7 +43,7 @@ pub(crate) fn convert(finding: &Diagnostic, locator: &Locator<'_>) -> Value {
         Severity::Advice => 3,
     };
     json!({
-        "range": finding.labels.first().map(|label| locator.range(label.location)).unwrap_or_default(),
+        "range": finding.labels.first().map_or_default(|label| locator.range(label.location)),
         "severity": severity,
         "code": finding.code,
         "source": "topology",

@@ -75,7 +75,7 @@ impl ConnectorSummary {
             offsets_moved_at: None,
             group: None,
             connector: status.as_ref().map(|status| status.connector.clone()),
-            tasks: status.map(|status| status.tasks).unwrap_or_default(),
+            tasks: status.map_or_default(|status| status.tasks),
         }
     }
 

@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
+use unicode_general_category::get_general_category;
 
 /// The names and labels of the deserializers that a user can choose. The first is the default.
 pub const DESERIALIZERS: [(&str, &str); 7] = [
@@ -178,7 +179,7 @@ pub fn bounded_json(value: &Value, limit: usize) -> Result<String, String> {
     let mut rest = buffer.as_mut_slice();
     let is_complete = serde_json::to_writer(&mut rest, value).is_ok();
     let length = limit - rest.len();
-    let text = buffer[..length].utf8_chunks().next().map(|chunk| chunk.valid().to_owned()).unwrap_or_default();
+    let text = buffer[..length].utf8_chunks().next().map_or_default(|chunk| chunk.valid().to_owned());
     if is_complete { Ok(text) } else { Err(text) }
 }
 
@@ -239,8 +240,8 @@ fn is_invisible(character: char) -> bool {
     let is_blank = matches!(character, '\u{17b4}' | '\u{17b5}' | '\u{2800}' | '\u{3164}' | '\u{ffa0}');
     let is_selector =
         matches!(character, '\u{180b}'..='\u{180f}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}');
-    // After the first character, `escape_debug` escapes control, format, separator, private and unassigned characters.
-    let is_unprintable = String::from_iter([' ', character]).escape_debug().nth(1) != Some(character);
+    // The categories `C` and `Z` are the control, format, private and unassigned characters, and the separators.
+    let is_unprintable = get_general_category(character).abbreviation().starts_with(['C', 'Z']);
     is_combining || is_blank || is_selector || is_unprintable
 }
 

@@ -75,7 +75,7 @@ impl Omission {
     /// Describes the omitted offsets of a topic. `cause` is the error behind a failure, if there is one.
     pub fn new(topic: &str, reason: OmissionReason, partitions: Vec<OmittedOffsets>, cause: Option<&str>) -> Self {
         let count = partitions.iter().fold(0, |sum, omitted| omitted.count.saturating_add(sum));
-        let cause = cause.map(|cause| format!(" Cause: {cause}.")).unwrap_or_default();
+        let cause = cause.map_or_default(|cause| format!(" Cause: {cause}."));
         let message = format!("{}{cause}", message(reason, count, &partitions));
         let may_hide_matches = reason <= OmissionReason::Limit;
         Self { topic: topic.to_owned(), reason, count, may_hide_matches, message, partitions }

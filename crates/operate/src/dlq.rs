@@ -252,7 +252,7 @@ impl<'c> DeadLetterQueue<'c> {
         if let Some(headers) = document.get_mut("header_list").and_then(Value::as_array_mut) {
             headers.retain(|header| header["name"].as_str().is_some_and(is_original));
         }
-        let fields = document.as_object_mut().map(std::mem::take).unwrap_or_default().into_iter();
+        let fields = document.as_object_mut().map_or_default(std::mem::take).into_iter();
         let content =
             fields.filter(|(name, _)| !["topic", "partition", "offset", "timestamp"].contains(&name.as_str()));
         Ok(DeadLetter { content: content.collect(), ..self.summary(record, headers) })

@@ -124,7 +124,7 @@ fn describe(problem: &Problem<'_>) -> ValidationError {
         Problem::Branch { names, found } => mismatch(&format!("a value of one of {}", names.join(", ")), found),
         Problem::UnknownField { name, fields } => {
             let suggestion = nearest(name, fields.iter().map(|field| &field.name));
-            let help = suggestion.map(|suggestion| format!("; did you mean `{suggestion}`?")).unwrap_or_default();
+            let help = suggestion.map_or_default(|suggestion| format!("; did you mean `{suggestion}`?"));
             ValidationError::at(*name, format!("the schema has no such field{help}"))
         }
         Problem::MissingField(name) => {

@@ -42,7 +42,7 @@ pub struct Error {
 
 /// A Kafka error, with the last connection error that preceded it.
 #[derive(Debug, Error)]
-#[error("{error}{}", .connection_error.as_ref().map(|connection_error| format!(" ({connection_error})")).unwrap_or_default())]
+#[error("{error}{}", .connection_error.as_ref().map_or_default(|connection_error| format!(" ({connection_error})")))]
 struct Cause {
     error: KafkaError,
     connection_error: Option<String>,

@@ -91,7 +91,7 @@ pub fn retry_record(record: Record, service: &str, retry_topic: &str) -> NewReco
 /// Builds the headers for an original record that is replayed without having failed.
 fn replay_headers(record: &Record, service: &str) -> Vec<Header> {
     let Place { topic, partition, offset } = &record.place;
-    let timestamp = record.timestamp.map(|millis| millis.to_string()).unwrap_or_default();
+    let timestamp = record.timestamp.map_or_default(|millis| millis.to_string());
     let now = TimestampMillis::now().0.to_string();
     let values = [
         topic.clone(),

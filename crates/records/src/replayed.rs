@@ -42,7 +42,7 @@ impl Replayed {
     pub fn read(committed: i64, metadata: &str) -> Self {
         let metadata = metadata.trim_end_matches(PADDING);
         let ranges = match metadata.strip_prefix(BITS_PREFIX) {
-            Some(bits) => BASE64.decode(bits).map(|bytes| decode_bits(&bytes)).unwrap_or_default(),
+            Some(bits) => BASE64.decode(bits).map_or_default(|bytes| decode_bits(&bytes)),
             None => metadata.split(',').filter_map(distances).collect(),
         };
         let mut replayed = Self::before(committed);

@@ -115,7 +115,7 @@ impl Forwarder {
     pub(crate) fn new(authorities: Option<&Path>) -> Result<Self, Error> {
         let setup_error = |error: reqwest::Error| Error::Forwarding(Box::new(error));
         // `reqwest` uses the process-wide crypto provider, which may already be installed.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop((*auth::internal::crypto_provider()).clone().install_default());
         let certificates = authorities.map(tls::certificates).transpose().map_err(Error::Tls)?;
         let certificates = certificates.iter().flatten().map(|certificate| Certificate::from_der(certificate));
         let authorities = certificates.collect::<Result<_, _>>().map_err(setup_error)?;

@@ -227,7 +227,7 @@ impl Service {
                 }
             }
             if !self.leader_eligible {
-                let reason = takeover_reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+                let reason = takeover_reason.map_or_default(|reason| format!(": {reason}"));
                 return Err(ApiError::UnknownLeader(format!("no leader-eligible registry is reachable{reason}")));
             }
             match self.committer.claim(claim.map(|claim| claim.offset)).await {

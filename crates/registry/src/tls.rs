@@ -98,7 +98,7 @@ impl LoadedConfig {
         let unusable = |source| TlsError::File { path: key.clone(), what: "private key", source };
         let private = PrivateKeyDer::from_pem_file(key).map_err(unusable)?;
         let pair = |source| TlsError::Pair { certificate: certificate.clone(), key: key.clone(), source };
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = auth::internal::crypto_provider();
         let versions = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let mut config =
             versions.map_err(pair)?.with_no_client_auth().with_single_cert(chain, private).map_err(pair)?;

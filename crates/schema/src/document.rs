@@ -35,7 +35,7 @@ impl Parsed {
     /// Returns one lower-case phrase if the schema is invalid.
     pub fn or_reason(self) -> Result<Document, String> {
         let first = || self.findings.into_iter().find(|finding| finding.severity == Severity::Error);
-        self.document.ok_or_else(|| first().map(|finding| finding.message).unwrap_or_default())
+        self.document.ok_or_else(|| first().map_or_default(|finding| finding.message))
     }
 }
 

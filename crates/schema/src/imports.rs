@@ -125,7 +125,7 @@ fn string_length(inside: &str, quote: u8) -> usize {
 fn json_refs(text: &str) -> Vec<Import> {
     let source = Source::new(Format::Json, text);
     let document = json_schema::Document::parse(&source, Strictness::Lenient, &mut Vec::new());
-    let references = document.map(|document| document.references()).unwrap_or_default();
+    let references = document.map_or_default(|document| document.references());
     references.into_iter().map(|(name, place)| Import { name, span: place.span }).collect()
 }
 

@@ -189,7 +189,7 @@ impl Draft<'_> {
         let loaded = self.project()?.loaded;
         let error = loaded.diagnostics.into_iter().find(|found| found.severity == Severity::Error);
         let Some(mut topology) = loaded.topology.filter(|_| error.is_none()) else {
-            return Err(ExtensionError::Conflict(error.map(|error| error.message).unwrap_or_default()));
+            return Err(ExtensionError::Conflict(error.map_or_default(|error| error.message)));
         };
         topology.select(Some(self.environment));
         Ok(topology)

@@ -152,7 +152,7 @@ fn resolve_with(
     let (protobuf_form, json_types, global_compatibility) =
         versioned_defaults::schemas(defaults.as_ref(), version.value, findings);
     let apply_defaults = versioned_defaults::apply(defaults.as_ref(), version.value, findings);
-    let internal_retention = defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default();
+    let internal_retention = defaults.map_or_default(|fields| internal::retention(&fields, findings));
     let defaults = topic::defaults(defaults.as_ref(), findings);
     let connectors = roots.section("connectors", "connector", findings);
     let tables = tables::resolve(&connectors, project.sources, findings);

@@ -30,6 +30,9 @@ doc = false
 
 [features]
 never = []
+
+[lints.cargo]
+unused_dependencies = "allow"
 "#;
 
 /// The enabled features of each crate, by name and version. Host crates (build scripts and macros) and target crates

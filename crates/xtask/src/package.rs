@@ -78,5 +78,5 @@ fn write(directory: &Path, name: &str, bytes: io::Result<Vec<u8>>) -> Result<(),
 
 /// The line that `sha256sum` prints for a file with this name and content.
 fn checksum_line(name: &str, bytes: &[u8]) -> String {
-    format!("{:x}  {name}\n", Sha256::digest(bytes))
+    format!("{}  {name}\n", hex::encode(Sha256::digest(bytes)))
 }

@@ -12,6 +12,7 @@
 
   <properties>
     <main.class>{{package}}.Main</main.class>
+    {{release}}
   </properties>
 
   <dependencies>

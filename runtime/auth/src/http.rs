@@ -141,7 +141,7 @@ pub(crate) fn agent(
     trusted: Option<&[u8]>,
     certificate: Option<&Certificate>,
 ) -> Agent {
-    use ureq::tls::{self, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig};
+    use ureq::tls::{self, ClientCert, PemItem, PrivateKey, RootCerts};
 
     fn certificates(pem: &[u8]) -> Vec<tls::Certificate<'static>> {
         tls::parse_pem(pem)
@@ -162,8 +162,22 @@ pub(crate) fn agent(
         let key = PrivateKey::from_pem(&certificate.key).expect("OpenSSL has written the key as PEM");
         ClientCert::new_with_certs(&certificates(&certificate.chain), key)
     });
-    let tls = TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(roots))).client_cert(identity).build();
+    let tls = tls_builder().root_certs(RootCerts::Specific(Arc::new(roots))).client_cert(identity).build();
     config.tls_config(tls).build().into()
+}
+
+/// Starts a TLS configuration with the [provider](crypto_provider) of this process.
+#[cfg(feature = "https")]
+pub fn tls_builder() -> ureq::tls::TlsConfigBuilder {
+    ureq::tls::TlsConfig::builder().unversioned_rustls_crypto_provider(crypto_provider())
+}
+
+/// The cryptography provider that the application has installed, or else `ring`.
+#[cfg(feature = "https")]
+#[expect(deprecated, reason = "`aws-lc-rs` would add a large C library to the build of each service")]
+pub fn crypto_provider() -> Arc<rustls::crypto::CryptoProvider> {
+    let installed = rustls::crypto::CryptoProvider::get_default().cloned();
+    installed.unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()))
 }
 
 impl fmt::Debug for HttpClient {

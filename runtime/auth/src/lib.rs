@@ -38,6 +38,8 @@ pub use variables::{Server, VariableError};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::http::direct_client;
+    #[cfg(feature = "https")]
+    pub use crate::http::{crypto_provider, tls_builder};
 }
 
 /// Why a client has no usable credentials.

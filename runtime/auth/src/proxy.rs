@@ -140,9 +140,18 @@ fn usable(value: &str) -> Result<Proxy, &'static str> {
     }
     match proxy.protocol() {
         ProxyProtocol::Https if !cfg!(feature = "https") => Err("an https:// proxy needs the cargo feature `tls`"),
-        ProxyProtocol::Http | ProxyProtocol::Https => Ok(proxy),
+        ProxyProtocol::Http | ProxyProtocol::Https => tunnelling(&proxy).map_err(|_| MALFORMED),
         _ => Err("SOCKS is not supported"),
     }
+}
+
+/// Makes plain HTTP use `CONNECT` too, so that a response is always that of the server, and never the proxy's own.
+fn tunnelling(proxy: &Proxy) -> Result<Proxy, ureq::Error> {
+    let mut builder = Proxy::builder(proxy.protocol()).host(proxy.host()).port(proxy.port()).force_tunnel(true);
+    if let Some(username) = proxy.username() {
+        builder = builder.username(username).password(proxy.password().unwrap_or_default());
+    }
+    builder.build()
 }
 
 fn normalized(host: &str) -> String {

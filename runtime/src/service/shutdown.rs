@@ -33,6 +33,6 @@ pub(super) async fn watchdog(shutdown: Shutdown) {
     sleep(ShutdownDeadline::PROCESS).await;
     tracing::warn!("{}", ServiceError::ShutdownTimeout);
     let Some(error) = shutdown.error() else { librdkafka::exit(0) };
-    failed(error);
+    let _ = failed(error);
     librdkafka::exit(1)
 }

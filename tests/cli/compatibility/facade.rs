@@ -181,7 +181,7 @@ fn an_edit_of_a_released_field_takes_effect_and_keeps_the_newer_keys() {
     let ServiceKind::Processor(door) = &mut topology.services[1].kind else { panic!("`door` is a processor") };
     door.flow[1].operation = Operation::Merge;
     assert!(codegen::services::stores(&topology).is_empty());
-    assert!(codegen::generate(&topology, &Options::default()) != before);
+    assert_ne!(codegen::generate(&topology, &Options::default()), before);
 
     topology.services.swap(0, 2);
     assert_eq!(topology.host(&topology.services[0]).map(|host| host.name.as_str()), Some("desk"));

@@ -46,7 +46,7 @@ fn a_released_project_compiles_and_runs_with_its_hand_written_services() {
     let status = poll::until("every record is committed", 60, || {
         let outcome = binary::run(&depot, &["status", "--format", "json"]).expect_code(0);
         let status: Value = serde_json::from_str(&outcome.stdout).expect("valid JSON");
-        let groups = status["groups"].as_array().map(Vec::as_slice).unwrap_or_default();
+        let groups = status["groups"].as_array().map_or_default(Vec::as_slice);
         let is_done = !groups.is_empty() && groups.iter().all(|group| group["lag"] == 0);
         if is_done { Ok(status) } else { Err(outcome.stdout) }
     });

@@ -55,7 +55,7 @@ impl Page {
                     open = Some(Block {
                         location: format!("{path}:{number}"),
                         section: section.unwrap_or_default().to_owned(),
-                        introduction: prose.last().map(|(_, line)| line.clone()).unwrap_or_default(),
+                        introduction: prose.last().map_or_default(|(_, line)| line.clone()),
                         language: language.to_owned(),
                         text: String::new(),
                         lines: number + 1..number + 1,

@@ -54,8 +54,9 @@ fn the_printed_test_passes_without_a_cluster() {
 fn the_consumer_runs_without_actuator_and_a_web_server() {
     let folder = create(OLDEST_VERSION);
     let web = folder.path().join("services/web");
-    for optional in ["spring-boot-starter-web", "spring-boot-starter-actuator"] {
-        project::edit(&web.join("pom.xml"), optional, "spring-boot-starter");
+    // Maven refuses a dependency that is declared twice. The logging starter is part of the plain one.
+    for (optional, plain) in [("starter-web", "starter"), ("starter-actuator", "starter-logging")] {
+        project::edit(&web.join("pom.xml"), optional, plain);
     }
     fs::remove_dir_all(web.join("src/test")).expect("the guide has a test");
     for class in ["OrderController", "ProbeController", "KafkaConfiguration", "Audit"] {

@@ -118,7 +118,7 @@ impl Sequence<'_> {
     fn write_manifest(&mut self) {
         let mut text = String::from("topics:\n  anchor: { value: string }\n");
         for (name, Declared { settings, was }) in &self.declared {
-            let was = was.as_ref().map(|was| format!(", was: {was}")).unwrap_or_default();
+            let was = was.as_ref().map_or_default(|was| format!(", was: {was}"));
             writeln!(text, "  {name}: {{ key: string, value: string, {settings}{was} }}")
                 .expect("a String is writable");
         }

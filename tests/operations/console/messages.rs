@@ -14,7 +14,7 @@ const DEAD_LETTERS: &str = "shop-billing-dead-letters";
 
 /// Starts a scan, and polls it until it finishes.
 fn scan(console: &Console, path: &str) -> Value {
-    let id = console.document(path)["scan"].as_str().map(str::to_owned).unwrap_or_default();
+    let id = console.document(path)["scan"].as_str().map_or_default(str::to_owned);
     poll::until("the scan ends", 60, || {
         let scan = console.document(&format!("{path}&scan={id}"));
         if scan["status"] == "running" { Err(scan["topics"].to_string()) } else { Ok(scan) }

@@ -30,7 +30,7 @@ fn send(console: &Console, path: &str, headers: &[(&str, &str)], form: &[(&str, 
 fn paths(page: &str) -> Vec<(&str, String)> {
     let attribute = |(at, _): (usize, &str)| {
         let (name, value) = (page[..at].rsplit(' ').next()?, page[at + 2..].split('"').next()?);
-        Some((name, value.replace("&amp;", "&"))).filter(|_| name != "aria-keyshortcuts")
+        (name != "aria-keyshortcuts").then_some((name, value.replace("&amp;", "&")))
     };
     page.match_indices("=\"/").filter_map(attribute).collect()
 }

@@ -50,7 +50,7 @@ impl Fixture {
 
     /// The result of a search, once it has ended.
     fn search(&self, path: &str) -> Value {
-        let id = self.console.document(path)["scan"].as_str().map(str::to_owned).unwrap_or_default();
+        let id = self.console.document(path)["scan"].as_str().map_or_default(str::to_owned);
         poll::until("the search ends", 60, || {
             let scan = self.console.document(&format!("{path}&scan={id}"));
             if scan["status"] == "running" { Err(scan["topics"].to_string()) } else { Ok(scan) }

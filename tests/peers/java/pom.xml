@@ -17,6 +17,7 @@
       <artifactId>kafka-streams-test-utils</artifactId>
       <version>4.3.1</version>
     </dependency>
+    <!-- Later versions refuse a reference of the form {"type": "Name"}, which existing schemas have. -->
     <dependency>
       <groupId>org.apache.avro</groupId>
       <artifactId>avro</artifactId>

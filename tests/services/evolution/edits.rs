@@ -33,7 +33,8 @@ impl Amounts {
         let producer: BaseProducer =
             admin::client(cluster, &[("partitioner", "murmur2"), ("enable.idempotence", "true")]);
         for _ in 0..600 {
-            let (key, amount) = (self.1.u32(..500), Some(self.1.i64(0..9000)).filter(|_| self.1.u8(..5) > 0));
+            let (key, amount) = (self.1.u32(..500), self.1.i64(0..9000));
+            let amount = (self.1.u8(..5) > 0).then_some(amount);
             let (name, bytes) = (key.to_string(), amount.map(i64::to_be_bytes));
             let record = BaseRecord { payload: bytes.as_ref(), ..BaseRecord::to("amounts").key(&name) };
             producer.send(record).expect("the queue has room");

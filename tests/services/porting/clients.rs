@@ -129,7 +129,6 @@ fn succeed(command: &mut Command) {
 }
 
 /// The program on `rdkafka` with its defaults.
-#[expect(clippy::print_stdout, reason = "the program reports to the test on stdout")]
 #[tokio::main(flavor = "current_thread")]
 pub(crate) async fn rdkafka() -> ExitCode {
     let mut config = ClientConfig::new();

@@ -3,7 +3,6 @@
 //! * `shared-kafka prepare` downloads what the `interop` tier needs from Maven, and creates the class archive.
 //! * `shared-kafka single` and `shared-kafka cluster` start one or three nodes, print the `NAME=VALUE` of the variable that tests
 //!   need, and stop the nodes when standard input closes.
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "the runner reads the output")]
 
 use std::process::ExitCode;
 use std::{env, io};

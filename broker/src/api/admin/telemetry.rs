@@ -154,7 +154,7 @@ fn merged_subscription(machine: &Machine, cx: &Context, id: Uuid) -> Subscriptio
     let mut metrics = BTreeSet::new();
     let mut interval = None::<i32>;
     for (resource, set) in &machine.metadata.configs {
-        let value = |name: &str| set.get(name).map(String::as_str).unwrap_or_default();
+        let value = |name: &str| set.get(name).map_or_default(String::as_str);
         if resource.kind != ConfigResource::CLIENT_METRICS || !matches_client(machine, cx, id, value("match")) {
             continue;
         }
@@ -178,8 +178,8 @@ fn matches_client(machine: &Machine, cx: &Context, id: Uuid, patterns: &str) -> 
         let value = match name.trim() {
             "client_instance_id" => id.to_string(),
             "client_id" => cx.client_id.clone(),
-            "client_software_name" => software.map(|(name, _)| name.clone()).unwrap_or_default(),
-            "client_software_version" => software.map(|(_, version)| version.clone()).unwrap_or_default(),
+            "client_software_name" => software.map_or_default(|(name, _)| name.clone()),
+            "client_software_version" => software.map_or_default(|(_, version)| version.clone()),
             "client_source_address" => cx.peer.to_string(),
             _ => String::new(),
         };

@@ -139,7 +139,7 @@ pub(crate) fn delete_groups(machine: &mut Machine, cx: &Context, request: &Delet
 
 /// Deletes a group and its offsets, and writes their tombstones.
 pub(crate) fn remove(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ResponseError> {
-    let partitions = machine.groups.offsets(id).map(|current| current.keys().cloned().collect()).unwrap_or_default();
+    let partitions = machine.groups.offsets(id).map_or_default(|current| current.keys().cloned().collect());
     offsets::delete::delete_offsets(machine, key, id, partitions)?;
     let tombstones = match machine.groups.kind(id) {
         Some(Kind::Classic(_)) => vec![Entry { key: record::key(id), value: None }],

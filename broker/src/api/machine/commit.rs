@@ -44,7 +44,7 @@ impl Machine {
                 }
             }
             Change::PartitionsAdded { id, first, partitions } => {
-                let name = self.metadata.topic_by_id(*id).map(|topic| topic.name.clone()).unwrap_or_default();
+                let name = self.metadata.topic_by_id(*id).map_or_default(|topic| topic.name.clone());
                 for index in 0..partitions.len() {
                     self.logs.create(*id, &name, first + i32::try_from(index).unwrap_or(i32::MAX))?;
                 }

@@ -224,7 +224,7 @@ fn described(machine: &Machine, cx: &Context, id: &str) -> described::DescribedG
     }
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let topic = |(id, partitions): (&Uuid, &Vec<i32>)| {
-        let name = machine.metadata.topic_by_id(*id).map(|topic| topic.name.clone()).unwrap_or_default();
+        let name = machine.metadata.topic_by_id(*id).map_or_default(|topic| topic.name.clone());
         described::TopicPartitions::default()
             .with_topic_id(*id)
             .with_topic_name(TopicName(StrBytes::from_string(name)))

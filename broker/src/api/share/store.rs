@@ -84,7 +84,7 @@ pub(super) fn load(machine: &mut Machine) {
 fn read_partition(machine: &Machine, tp: TopicPartition) -> Vec<(SharePartitionKey, Option<SharePartition>)> {
     let topic = CoordinatorKind::Share.topic();
     let source = Source { topic, partition: tp.partition, contents: "share group acknowledgements" };
-    machine.logs.get(tp).map(|log| log.replay_decoded(&source, read_key, read_value)).unwrap_or_default()
+    machine.logs.get(tp).map_or_default(|log| log.replay_decoded(&source, read_key, read_value))
 }
 
 fn read_key(bytes: &[u8]) -> Option<SharePartitionKey> {

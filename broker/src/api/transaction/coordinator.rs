@@ -163,11 +163,7 @@ pub(super) fn load(machine: &mut Machine) {
 fn read_partition(machine: &Machine, key: TopicPartition) -> Vec<(String, Option<Transaction>)> {
     let topic = CoordinatorKind::Transaction.topic();
     let source = Source { topic, partition: key.partition, contents: "transactions" };
-    machine
-        .logs
-        .get(key)
-        .map(|log| log.replay_decoded(&source, record::read_key, record::read_value))
-        .unwrap_or_default()
+    machine.logs.get(key).map_or_default(|log| log.replay_decoded(&source, record::read_key, record::read_value))
 }
 
 /// Returns the time of the next check for timed-out transactions.

@@ -99,7 +99,7 @@ impl Tls {
     }
 
     pub(crate) fn acceptor(&self) -> Result<TlsAcceptor, TlsError> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = provider();
         let builder = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(TlsError::Use)?;
@@ -123,7 +123,7 @@ impl Tls {
         for authority in certificates(authorities)? {
             roots.add(authority).map_err(TlsError::Use)?;
         }
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = provider();
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
         let builder = if required { builder } else { builder.allow_unauthenticated() };
         builder.build().map(Some).map_err(TlsError::Clients)
@@ -157,4 +157,9 @@ fn issue(
 fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     read.map_err(|source| TlsError::Pem { what: "certificate", source })
+}
+
+#[expect(deprecated, reason = "`aws-lc-rs` would add a large C library to the build")]
+fn provider() -> Arc<rustls::crypto::CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
 }

@@ -124,8 +124,7 @@ fn other(name: &str, sourced: Vec<SourceValue>) -> UnlistedEntry {
     let hidden = definition.is_none_or(Definition::is_sensitive);
     let value = sourced.first().map(|sourced| sourced.value.clone()).filter(|_| !hidden);
     let source = sourced.first().map_or(Source::Default, |sourced| sourced.source);
-    let to_synonym =
-        |sourced: SourceValue| synonym(sourced.name, Some(sourced.value).filter(|_| !hidden), sourced.source);
+    let to_synonym = |sourced: SourceValue| synonym(sourced.name, (!hidden).then_some(sourced.value), sourced.source);
     UnlistedEntry {
         name: name.to_owned(),
         definition,
@@ -158,8 +157,7 @@ fn sorted(mut entries: Vec<Entry>) -> Vec<Entry> {
 fn of(definition: &'static Definition, value: Option<StrBytes>, sourced: Vec<SourceValue>) -> Entry {
     let hidden = definition.is_sensitive();
     let source = sourced.first().map_or(Source::Default, |sourced| sourced.source);
-    let to_synonym =
-        |sourced: SourceValue| synonym(sourced.name, Some(sourced.value).filter(|_| !hidden), sourced.source);
+    let to_synonym = |sourced: SourceValue| synonym(sourced.name, (!hidden).then_some(sourced.value), sourced.source);
     let synonyms = sourced.into_iter().map(to_synonym).collect();
     Entry { definition, value: value.filter(|_| !hidden), source, synonyms }
 }

@@ -91,8 +91,7 @@ pub(crate) fn inherited(
     broker: i32,
     definition: &Definition,
 ) -> (Option<StrBytes>, Vec<SourceValue>) {
-    let sourced =
-        definition.synonyms.first().map(|synonym| of_broker(config, broker, synonym.name)).unwrap_or_default();
+    let sourced = definition.synonyms.first().map_or_default(|synonym| of_broker(config, broker, synonym.name));
     let factor = |sourced: &SourceValue| {
         let is = |synonym: &&Synonym| *sourced.name == *synonym.name;
         definition.synonyms.iter().find(is).map_or(1, |synonym| synonym.factor)

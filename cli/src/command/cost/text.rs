@@ -25,7 +25,7 @@ pub(super) fn report(topology: &Topology, estimator: &Estimator, report: &CostRe
     }
     text += &topics(load, reference(estimates));
     text += &changes(estimator, estimates);
-    text + &baseline.as_ref().map(|baseline| since(baseline, estimates)).unwrap_or_default()
+    text + &baseline.as_ref().map_or_default(|baseline| since(baseline, estimates))
 }
 
 fn heading(topology: &Topology, load: &Load) -> String {

@@ -75,7 +75,7 @@ pub(super) fn run(tool: Option<Tool>, args: &ImportProjectArgs, scope: &Scope) -
 fn name_of_this_folder() -> Result<TopologyName, Failure> {
     let folder = std::env::current_dir()
         .map_err(|error| Failure::environment("the current directory is not accessible").because(&error))?;
-    let last = folder.file_name().map(|name| name.to_string_lossy().to_ascii_lowercase()).unwrap_or_default();
+    let last = folder.file_name().map_or_default(|name| name.to_string_lossy().to_ascii_lowercase());
     let joined = last.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     joined.trim_matches('-').parse().map_err(|_| {
         Failure::usage("the name of the current directory is not a valid topology name")

@@ -95,7 +95,7 @@ impl<'p> PlanFindings<'p> {
         let all =
             [&self.since_revision[..], &self.since_registered, &self.allowed, &linted, &self.invalid_tests].concat();
         let comment = write(Findings { sources: &self.sources, diagnostics: &all, revision });
-        terminal.result(&(comment + &omitted.map(|sentence| sentence + "\n").unwrap_or_default()));
+        terminal.result(&(comment + &omitted.map_or_default(|sentence| sentence + "\n")));
     }
 
     /// Fails if the comparison with the revision has an error, as `lint --against` does.

@@ -60,7 +60,7 @@ fn show(checked: &CheckResult, format: LintFormat, scope: &Scope) -> ExitStatus 
         LintFormat::Human => {
             terminal.findings(sources, diagnostics);
             let verdict = if is_compatible { "compatible" } else { "not compatible" };
-            let level = level.map(|level| format!("{level}: ")).unwrap_or_default();
+            let level = level.map_or_default(|level| format!("{level}: "));
             terminal.info(&format!("{level}{verdict}; {}", Summary::of(diagnostics)));
         }
         LintFormat::Json => {
@@ -96,7 +96,7 @@ fn compared(
     new: (&LoadedSchema, &Document),
 ) -> Vec<Diagnostic> {
     let older = [Older { version: 0, document: old.1 }];
-    let report = check(new.1, &older, level, args.policy.map(Policy::from).unwrap_or_default());
+    let report = check(new.1, &older, level, args.policy.map_or_default(Policy::from));
     let texts = Texts { new: &new.0.files, old: &[(0, old.0.files.clone())] };
     findings(&report, texts, &Audience::default())
 }

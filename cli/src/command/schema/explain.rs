@@ -16,9 +16,8 @@ pub(crate) fn run(args: &SchemaExplainArgs, terminal: Terminal) -> Result<ExitSt
     };
     let pages: Vec<String> = rule(name).map(page).collect();
     if pages.is_empty() {
-        let near = nearest(name, rules().map(|rule| rule.name))
-            .map(|near| format!("did you mean `{near}`? "))
-            .unwrap_or_default();
+        let near =
+            nearest(name, rules().map(|rule| rule.name)).map_or_default(|near| format!("did you mean `{near}`? "));
         return Err(Failure::usage(format!("unknown compatibility rule `{name}`"))
             .help(near + "`topology schema explain` without a name lists all of them"));
     }

@@ -89,7 +89,7 @@ fn rejected(args: &ProduceArgs, (number, element): Position) -> impl FnOnce(Vali
             (None, _, None) => format!("value {number}"),
             (None, _, Some(_)) => format!("sample {number}"),
         };
-        let element = element.map(|element| format!("element {element} of the array in ")).unwrap_or_default();
+        let element = element.map_or_default(|element| format!("element {element} of the array in "));
         Failure::findings(format!("{element}{input} is not a valid record for `{}`; nothing was written", args.topic))
             .because(&error)
     }

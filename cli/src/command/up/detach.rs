@@ -167,7 +167,7 @@ fn timed_out(job: Job<'_>, timeout: Duration) -> Failure {
         |record: &ProcessRecord| record.phase != Phase::Ready && !record.has_finished() && record.kind != Kind::Console;
     let records = state.into_iter().flat_map(|state| state.processes.into_values()).filter(is_pending);
     let describe = |record: ProcessRecord| {
-        let detail = record.detail.map(|detail| format!(" ({detail})")).unwrap_or_default();
+        let detail = record.detail.map_or_default(|detail| format!(" ({detail})"));
         format!("`{}` is {}{detail}", record.name, record.phase)
     };
     let pending: Vec<String> = records.map(describe).collect();

@@ -14,7 +14,8 @@ use crate::disk;
 use crate::failure::Failure;
 
 /// The interpreters that are tried after that of the declared version, in this order.
-const CANDIDATES: [&str; 6] = ["python3", "python", "python3.14", "python3.13", "python3.12", "python3.11"];
+const CANDIDATES: [&str; 7] =
+    ["python3", "python", "python3.15", "python3.14", "python3.13", "python3.12", "python3.11"];
 const PROBE: &str = "import sys, sysconfig; print(sys.version.split()[0]); print(sys.executable); \
                      print(sysconfig.get_paths()['purelib']); print(sys.base_prefix)";
 

@@ -43,7 +43,7 @@ impl Protobuf {
     pub(crate) fn fields(&self, schema: SchemaId, root: &TokenStream) -> Vec<MessageField> {
         let Some(full_name) = self.roots.get(&schema) else { return Vec::new() };
         let Some((modules, name)) = self.messages.get(full_name) else { return Vec::new() };
-        let named = self.fields.get(full_name).map(Vec::as_slice).unwrap_or_default();
+        let named = self.fields.get(full_name).map_or_default(Vec::as_slice);
         let Some(Item::Struct(message)) = self.item(modules, name) else { return Vec::new() };
         let mut found: Vec<MessageField> = Vec::new();
         for named in named {

@@ -32,7 +32,7 @@ impl SerdeSupport<'_> {
             let impls = match &item {
                 Item::Struct(message) => {
                     let fields = names.get(&message.ident.to_string()).and_then(|name| self.fields.get(name));
-                    fields.map(|fields| self.message(message, fields, &one_ofs, known)).unwrap_or_default()
+                    fields.map_or_default(|fields| self.message(message, fields, &one_ofs, known))
                 }
                 Item::Enum(declared) if derives(&declared.attrs, "Enumeration") => {
                     let name = &declared.ident;
@@ -160,7 +160,7 @@ pub(super) fn derives(attributes: &[Attribute], name: &str) -> bool {
 /// The `#[prost]` attribute of a field, as a string.
 fn prost(attributes: &[Attribute]) -> String {
     let found = attributes.iter().find(|attribute| attribute.path().is_ident("prost"));
-    found.map(|attribute| attribute.to_token_stream().to_string()).unwrap_or_default()
+    found.map_or_default(|attribute| attribute.to_token_stream().to_string())
 }
 
 /// The accepted names of each field, by JSON name: that name, and the schema name unless another field uses it.

@@ -69,7 +69,7 @@ fn links<'t>(topology: &'t Topology, file: FileId, referrer: &str, prefix: &'t s
         let subject = &to.subject;
         let name = to.reference.name.as_str();
         let relative = subject_relative_to(subject, referrer);
-        let version = to.version.map(|version| version.to_string()).unwrap_or_default();
+        let version = to.version.map_or_default(|version| version.to_string());
         let name = if relative != *subject {
             format!("{name}\t{subject}\t{version}\t{relative}")
         } else if to.version.is_some() {

@@ -68,7 +68,8 @@ pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[
     let package = topology.package();
     let group = package.java.as_ref().and_then(|it| it.group.clone()).unwrap_or_else(|| default_package(name));
     let artifact = package.java.as_ref().and_then(|it| it.name.clone()).unwrap_or_else(|| format!("{name}-topology"));
-    let provided = spring::is_enabled(topology).then(spring::dependencies);
+    let is_declared = |element: &str| declared(topology).any(|artifact| artifact.is_named_in(element));
+    let provided = spring::is_enabled(topology).then(|| spring::dependencies(is_declared));
     let library = Library {
         artifact: Artifact::new(&group, &artifact, package.version().unwrap_or("0.1.0-SNAPSHOT")),
         description: &format!("The types, topics and services of the topology {name}."),
@@ -90,11 +91,16 @@ pub(super) fn files(topology: &Topology, stubs: &[&Service<'_>], proto_files: &[
         File::generated("generated/java/.gitignore", format!("# {HEADER}\n{IGNORED}")),
     ];
     for service in stubs {
-        let pom = fill!(template!("service.xml"), service = service.name, package = stub_package(name, service.name));
-        files.push(File::scaffold(format!("{}/pom.xml", service.folder), pom));
+        files.push(File::scaffold(format!("{}/pom.xml", service.folder), service_pom(name, service.name, None)));
         files.push(File::scaffold(format!("{}/.gitignore", service.folder), IGNORED));
     }
     files
+}
+
+/// The POM of a service. Without a `release` of Java, it has the oldest that is supported, as the libraries do.
+pub(crate) fn service_pom(topology: &str, service: &str, release: Option<u32>) -> String {
+    let release = lines(release.map(|release| format!("<maven.compiler.release>{release}</maven.compiler.release>")));
+    fill!(template!("service.xml"), service, package = stub_package(topology, service), release)
 }
 
 /// The POM of the run-time library as an artifact of its own.
@@ -145,6 +151,11 @@ impl<'a> Artifact<'a> {
         self.group == other.group && self.name == other.name
     }
 
+    fn is_named_in(&self, element: &str) -> bool {
+        element.contains(&format!("<groupId>{}<", self.group))
+            && element.contains(&format!("<artifactId>{}<", self.name))
+    }
+
     fn coordinates(&self) -> String {
         let Self { group, name, version } = self;
         let template = "
@@ -170,7 +181,7 @@ impl Library<'_> {
             header = HEADER,
             coordinates = self.artifact.coordinates(),
             description = self.description,
-            license = self.license.map(|name| fill!(LICENSE, name)).unwrap_or_default(),
+            license = self.license.map_or_default(|name| fill!(LICENSE, name)),
             properties = properties(),
             dependencies = self.dependencies,
             plugins = fill!(PLUGINS, compiler = fill!(compiler)),

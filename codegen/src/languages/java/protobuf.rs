@@ -185,7 +185,7 @@ impl Printer<'_> {
             template!("schema.proto"),
             header = HEADER,
             version = if self.is_proto3() { "3" } else { "2" },
-            package = scope.strip_prefix('.').map(|name| format!("package {name};")).unwrap_or_default(),
+            package = scope.strip_prefix('.').map_or_default(|name| format!("package {name};")),
             imports = lines(imports.map(|file| format!("import \"{}\";", self.protobuf.files[*file].name))),
             java_package,
             outer,

@@ -88,7 +88,7 @@ impl<'d> SchemaType<'d> {
             text = long_literal(&contract.text),
             contract = contract_arguments(kind, contract),
             creation,
-            binding = self.existing.as_ref().map(|class| format!(".withClass({class}.class)")).unwrap_or_default(),
+            binding = self.existing.as_ref().map_or_default(|class| format!(".withClass({class}.class)")),
         )
     }
 }

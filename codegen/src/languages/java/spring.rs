@@ -18,9 +18,11 @@ pub(super) fn is_enabled(topology: &Topology) -> bool {
 }
 
 /// The elements for the library's POM. Their scope is `provided`, so no application inherits them.
-pub(super) fn dependencies() -> String {
+/// An element that `is_declared` in the manifest is left out, because Maven refuses duplicates.
+pub(super) fn dependencies(is_declared: impl Fn(&str) -> bool) -> String {
     let [(_, pom)] = runtime_sources!("java/spring", ["pom.xml"]);
-    lines(pom.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned))
+    let all = lines(pom.lines().filter_map(|line| line.strip_prefix("    ")).map(str::to_owned));
+    all.split_inclusive("</dependency>").filter(|element| !is_declared(element)).collect::<String>().trim().to_owned()
 }
 
 /// `classes` has the class of each service, in the package `root`.

@@ -105,7 +105,7 @@ fn tagged(plain: String, tag: Option<&str>) -> String {
 
 fn converted(logical: &str, plain: &str, scale: u32, tag: Option<&str>) -> String {
     let scale = if scale == 0 { String::new() } else { format!(", scale={scale}") };
-    let class = tag.map(|tag| format!(", cls={tag}")).unwrap_or_default();
+    let class = tag.map_or_default(|tag| format!(", cls={tag}"));
     format!("_logical.read(\"{logical}\", {plain}{scale}{class})")
 }
 

@@ -129,7 +129,7 @@ fn record(names: &Names<'_>, id: DefinitionId, fields: &[Field<'_>], rest: Optio
             alternatives.push("None".to_owned());
             Some("None".to_owned())
         };
-        let default = default.map(|default| format!(" = {default}")).unwrap_or_default();
+        let default = default.map_or_default(|default| format!(" = {default}"));
         body += &documented(&format!("{attribute}: {}{default}", union(alternatives)), field.doc.as_deref());
     }
     if let Some((rest, attribute)) = rest.zip(members.last()) {

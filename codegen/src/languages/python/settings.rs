@@ -18,7 +18,7 @@ pub(super) fn declarations(service: &Service<'_>) -> Option<String> {
             SettingKind::Duration => "duration",
             SettingKind::Secret => "secret",
         };
-        let default = setting.default.as_ref().map(|default| format!(", {}", string(default))).unwrap_or_default();
+        let default = setting.default.as_ref().map_or_default(|default| format!(", {}", string(default)));
         format!("_variables.Setting({}, \"{kind}\"{default})", string(setting.name.as_str()))
     };
     let declarations: Vec<String> = service.settings.iter().map(declaration).collect();
@@ -40,7 +40,7 @@ pub(super) fn class(service: &Service<'_>) -> Option<String> {
     }
     let members = unique(service.settings.iter().map(|setting| setting.name.as_str()), attribute, &["from_env"]);
     let fields = service.settings.iter().zip(&members).map(|(setting, member)| {
-        let default = default(setting, &members).map(|default| format!(" = {default}")).unwrap_or_default();
+        let default = default(setting, &members).map_or_default(|default| format!(" = {default}"));
         documented(&format!("{member}: {}{default}", annotation(setting.kind, &members)), setting.doc.as_deref())
     });
     let arguments: Vec<String> = members.iter().enumerate().map(|(at, name)| format!("{name}=values[{at}]")).collect();

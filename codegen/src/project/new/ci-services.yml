@@ -9,7 +9,7 @@
           python-version: ${{ !hashFiles('.python-version') && '3.11' || '' }} # an empty version selects that file
       - uses: actions/setup-java@v4
         if: hashFiles('services/*/pom.xml')
-        with: { distribution: temurin, java-version: 17, cache: maven }
+        with: { distribution: temurin, java-version: 25, cache: maven }
       - name: run the tests of the manifest
         run: topology test --allow-empty
       - name: test the Rust services

@@ -227,7 +227,7 @@ impl Flow<'_> {
             let files = Literal::byte_string(&files);
             quote!(query.describe(#name, #files);)
         });
-        let first = part.stages.first().map(|stage| self.processor.stage(*stage).name.as_str()).unwrap_or_default();
+        let first = part.stages.first().map_or_default(|stage| self.processor.stage(*stage).name.as_str());
         let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
         let on_disk = is_on_disk.then(|| quote! { fn is_on_disk() -> bool { true } });
         let (schemas, retained) = (self.store_schemas(part, topics), self.retain_versions(part));

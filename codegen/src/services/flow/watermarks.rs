@@ -116,12 +116,9 @@ impl Flow<'_> {
     fn topic_name(&self, topic: InputTopic) -> String {
         match topic {
             InputTopic::Declared(topic) => self.names.topology[topic].name.to_string(),
-            InputTopic::Internal(role) => self
-                .topics
-                .iter()
-                .find(|topic| topic.role == role)
-                .map(|topic| topic.name.to_string())
-                .unwrap_or_default(),
+            InputTopic::Internal(role) => {
+                self.topics.iter().find(|topic| topic.role == role).map_or_default(|topic| topic.name.to_string())
+            }
         }
     }
 

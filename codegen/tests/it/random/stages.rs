@@ -108,7 +108,7 @@ impl<'n> StageGenerator<'n> {
         let history = if operator == "table" && self.one_in(4) { ", history: 1h" } else { "" };
         let time =
             if value == "wide" && self.one_in(3) { self.pick(&["time", "window_or_null", "count"]) } else { None };
-        Some(format!("{operator}: {topic}{history}{}", time.map(|time| format!(", time: {time}")).unwrap_or_default()))
+        Some(format!("{operator}: {topic}{history}{}", time.map_or_default(|time| format!(", time: {time}"))))
     }
 
     fn operation(&mut self, operator: &str, inputs: &[Input<'_>], flow: &mut Flow) -> Option<String> {

@@ -106,7 +106,7 @@ fn each<'a, T>(name: &'static str, items: &'a [T], mut run: impl FnMut(&'a T) + 
 /// Prints the times of each candidate, and its speedup over [`PEER`].
 fn report(out: &mut impl Write, title: &str, timings: &[(&'static str, Timing)]) -> io::Result<()> {
     writeln!(out, "\n{title:<24} {:>10} {:>10} {:>14} {:>14}", "min ns", "median ns", "ratio (min)", "ratio (median)")?;
-    let peer = timings.iter().find(|(name, _)| *name == PEER).map(|(_, timing)| *timing).unwrap_or_default();
+    let peer = timings.iter().find(|(name, _)| *name == PEER).map_or_default(|(_, timing)| *timing);
     for (name, timing) in timings {
         let (min, median) = (peer.min / timing.min, peer.median / timing.median);
         writeln!(out, "{name:<24} {:>10.1} {:>10.1} {min:>14.2} {median:>14.2}", timing.min, timing.median)?;

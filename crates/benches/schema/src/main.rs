@@ -143,7 +143,7 @@ fn read_all(schemas: &[apache_avro::Schema]) {
 fn report(title: &str, timings: &[(&'static str, Timing)], unit: Unit) {
     let (scale, name) = unit;
     println!("\n  {title:<44} {:>10} {:>10} {:>14}", format!("min {name}"), format!("median {name}"), "ratio (median)");
-    let ours = timings.first().map(|(_, timing)| *timing).unwrap_or_default();
+    let ours = timings.first().map_or_default(|(_, timing)| *timing);
     for (candidate, timing) in timings {
         let times = timing.median / ours.median;
         println!("    {candidate:<42} {:>10.2} {:>10.2} {times:>14.2}", timing.min / scale, timing.median / scale);

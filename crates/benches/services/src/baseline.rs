@@ -92,7 +92,7 @@ fn consume() {
 
 fn process() {
     let (consumer, producer, mut buffer) = (consumer("orders"), producer(), Vec::new());
-    for count in 0_u32.. {
+    for count in 0..u32::MAX {
         if let Some(Ok(message)) = consumer.poll(Duration::from_millis(100))
             && let Some(payment) = payment(decode(&message))
         {

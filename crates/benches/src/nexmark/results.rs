@@ -117,7 +117,7 @@ fn read_partition(
             Err(error) => panic!("cannot read `{topic}`: {error}"),
         };
         let key = record.key().unwrap_or_default();
-        let digest = record.payload().map(|value| digest(key, value)).unwrap_or_default();
+        let digest = record.payload().map_or_default(|value| digest(key, value));
         if outcome == Outcome::Records {
             records = records.and(digest);
         } else {

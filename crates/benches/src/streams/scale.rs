@@ -65,7 +65,7 @@ pub(crate) fn run(has_peer: bool) {
             println!(
                 "{:<15} {count:>10} | {:>18} {:>5.2} | {total:>5.1} {:>6.2} | {memory:>5.0} | {:>10.1} | {}",
                 if is_peer { "Kafka Streams" } else { NAME },
-                shares.map(|shares| format!("{:.2}", imbalance(&shares))).unwrap_or_default(),
+                shares.map_or_default(|shares| format!("{:.2}", imbalance(&shares))),
                 imbalance(&cpu),
                 total / *cpu_of_one.get_or_insert(total),
                 restart_bytes / 1e6,

@@ -87,7 +87,7 @@ fn cause(verdict: Verdict) -> Option<String> {
 fn backlog(polled: &PolledState, status: &GroupStatus) -> Option<String> {
     let lag = polled.lag(&status.group).filter(|lag| lag.value > 0)?;
     let age = polled.time_lag(&status.group).map(units::time_lag);
-    let age = age.map(|age| format!(", and the oldest unread record has waited for {age}")).unwrap_or_default();
+    let age = age.map_or_default(|age| format!(", and the oldest unread record has waited for {age}"));
     Some(format!("Its lag is {}{age}.", units::measured(lag)))
 }
 

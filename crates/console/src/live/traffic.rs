@@ -26,7 +26,7 @@ pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &st
 pub(super) fn consumed(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, group: &str) -> String {
     let rate = polled.status(group).and_then(|_| polled.history(group).consume_rate(topic, now()));
     let lag = polled.lag_on(group, topic).filter(|lag| lag.value > 0);
-    entry.amount = rate.map(readable_rate).unwrap_or_default();
+    entry.amount = rate.map_or_default(readable_rate);
     if let Some(lag) = lag {
         entry.footnote = format!("lag {}{}", symbol(lag.accuracy), abbreviated(lag.value));
         entry.health = health::of_verdict(polled.verdict(group));

@@ -11,7 +11,7 @@ mod labels;
 use std::collections::BTreeSet;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::internal::access::Resource;
 use topology::internal::ir::Topology;
 

@@ -1,7 +1,7 @@
 //! The preview of an action, and its result.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::connectors::ConnectorOperation;
 
 use crate::action::{Action, ActionForm, ConnectorAction, Request};

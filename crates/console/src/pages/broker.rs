@@ -1,7 +1,7 @@
 //! One broker: its state, its share of the partitions, its log directories and its configuration.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::observed::EffectiveSetting;
 
 use super::brokers::{self, Row};

@@ -1,7 +1,7 @@
 //! The brokers page: the balance of leaders and replicas, and the offline and under-replicated partitions.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::Layout;
 use provision::observed::{Broker, BrokerLiveness, Controllers, Folder, Partition};
 use provision::render::ids;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::desired::DesiredTopic;
 use provision::observed::{EffectiveSetting, ObservedTopic, SettingSource};
 use provision::plan::KEPT_CONFIG;

@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::connectors::{ConnectorHealth, ConnectorSummary};
 use provision::connect::{ConnectorOffset, ConnectorState, InstanceStatus};
 use topology::internal::ir::{Connector, Topology};
@@ -139,7 +139,7 @@ fn columns<'a>(topology: &'a Topology, polled: &'a PolledState) -> Table<'a, &'a
         .text("Kind", |row| html! { (row.kind) })
         .sorted_by(|row| row.kind.as_str())
         .number("Running tasks", |row| html! { (running(row)) })
-        .text("Topics", move |row| find(topology, &row.name).map(|known| topics(topology, known)).unwrap_or_default())
+        .text("Topics", move |row| find(topology, &row.name).map_or_default(|known| topics(topology, known)))
         .value("Lag", move |row| polled.lag(row.group.as_ref()?), units::measured)
         .value("Time lag", move |row| polled.time_lag(row.group.as_ref()?), units::time_lag)
         .value("Offsets moved", |row| row.offset_age_millis(), ago)

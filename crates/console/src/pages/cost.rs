@@ -9,7 +9,7 @@ mod details;
 mod money;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::cost::{Estimate, Prices};
 use topology::internal::ir::Topology;
 

@@ -1,7 +1,7 @@
 //! The dead letters of each service, grouped by error, and the commands that replay them.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::messages::{DETAILS, DlqErrors, ErrorGroup};
 use monitoring::omission::Omission;
 use serde::Serialize;

@@ -7,7 +7,7 @@ mod steps;
 pub(crate) mod runs;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::drift::{Drifted, Fate};
 use provision::plan::{Override, Problem};
 use provision::runs::Runs;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Html;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html as Markup, html};
 use schema::internal::CollectMap as _;
 use topology::internal::graph::{Edge, Health, Mark, Node, NodeKind, NodeOverlay};
 
@@ -40,7 +40,7 @@ pub(crate) fn graph(view: &View, polled: &PolledState, live: &LiveGraph, diagram
                 input type="search" aria-label="Find a node" placeholder="Find a node" autocomplete="off";
                 output .muted {}
             }
-            (PreEscaped(diagram))
+            (Markup::from_already_escaped(diagram.to_owned()))
             p .muted {
                 "Edges show the produce or consume rate over the last minute, and the lag. "
                 "A dashed outline marks a node that is missing or down; a dotted one, a node that is not in the manifest."

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::GroupStatus;
 use provision::lag::{Accuracy, Backlog, GroupBacklog, PartitionOwner, Quantity};
 use provision::observed::{GroupMember, PartitionLag};
@@ -104,7 +104,7 @@ fn offsets(view: &View, status: &GroupStatus, backlog: &GroupBacklog) -> Markup 
         .text("Topic", |(row, _)| ui::topic_link(&row.topic))
         .sorted_by(|(row, _)| (row.topic.as_str(), row.partition))
         .value("Partition", |(row, _)| Some(row.partition), |partition| partition.to_string())
-        .text("Status", |(_, backlog)| backlog.verdict.map(groups::badge).unwrap_or_default())
+        .text("Status", |(_, backlog)| backlog.verdict.map_or_default(groups::badge))
         .sorted_by(|(_, backlog)| Reverse(backlog.verdict))
         .value("Lag", |(row, backlog)| backlog.lag(row), units::measured)
         .value("Time lag", |(_, backlog)| backlog.time_lag?.known(), units::time_lag)

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::GroupStatus;
 use topology::internal::ir::{Service, Topology};
 use topology::name::GroupId;

@@ -10,7 +10,7 @@ pub(crate) mod omissions;
 pub(crate) mod follow;
 pub(crate) mod produce;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::messages::TopicReport;
 use monitoring::omission::OmissionReason;
 

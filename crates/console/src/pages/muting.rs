@@ -1,6 +1,6 @@
 //! The buttons that mute and unmute abandoned groups, and the list of muted groups.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::GroupStatus;
 
 use crate::poller::PolledState;

@@ -3,7 +3,7 @@
 use axum::response::Html;
 use launch::state::Phase;
 use launch::supervisor::Kind;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html as Markup, html};
 use provision::GroupStatus;
 use provision::lag::Quantity;
 use provision::observed::Controllers;
@@ -47,7 +47,7 @@ pub(crate) fn overview(
         (muting::list(view, polled))
         (tiles(topology, polled, &rates))
         @if let Some(diagram) = diagram {
-            (ui::card_with("Data flow", html! { a href="/graph" { "Open full size" } }, PreEscaped(diagram)))
+            (ui::card_with("Data flow", html! { a href="/graph" { "Open full size" } }, Markup::from_already_escaped(diagram.to_owned())))
         }
         div .columns { (throughput(&rates).render(view, polled)) (lag(polled).render(view, polled)) }
         @if let Some(topology) = topology.filter(|topology| fits_on_overview(topology)) {

@@ -1,6 +1,6 @@
 //! The partitions of one topic: their replicas, offsets and sizes.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::observed::Partition;
 use provision::render::ids;
 

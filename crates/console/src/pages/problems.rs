@@ -1,6 +1,6 @@
 //! The overview's list of problems: a sentence for each, with its severity, its evidence and links to the details.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::{groups, muting};
 use crate::attention::{Reason, Severity};

@@ -1,6 +1,6 @@
 //! Preferred leaders and partition reassignments, on the Brokers page.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::Layout;
 use provision::observed::Reassignment;
 use provision::render::ids;

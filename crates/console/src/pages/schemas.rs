@@ -11,7 +11,7 @@ mod field_changes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use schema::internal::CollectMap as _;
 use topology::internal::ir::{Side, Topology};
 
@@ -72,7 +72,7 @@ pub(crate) fn subjects(
 }
 
 fn table(view: &View, topology: Option<&Topology>, rows: Vec<Subject>) -> Markup {
-    let topics = topology.map(topics_by_subject).unwrap_or_default();
+    let topics = topology.map_or_default(topics_by_subject);
     let topics_of = |subject: &Subject| topics.get(&subject.name).into_iter().flatten().copied().collect::<Vec<_>>();
     let table = Table::<Subject>::new("Subjects", "subject")
         .searchable(|subject| format!("{} {} {}", subject.name, subject.format, topics_of(subject).join(" ")))

@@ -3,7 +3,7 @@
 use axum::response::Html;
 use launch::state::Phase;
 use launch::status::ProcessStatus;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::internal::ir::Topology;
 
 use super::service::Snapshot;
@@ -29,7 +29,7 @@ pub(crate) fn services(view: &View, topology: Option<&Topology>, polled: &Polled
 }
 
 pub(crate) fn processors(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
-    let mut rows = topology.map(|topology| snapshots(topology, polled)).unwrap_or_default();
+    let mut rows = topology.map_or_default(|topology| snapshots(topology, polled));
     rows.retain(|row| row.service.processor().is_some());
     let over_stages = |row: &Snapshot<'_>, of: fn(&StageSummary) -> Option<f64>, combine: fn(f64, f64) -> f64| {
         row.summary.stages.iter().filter_map(of).reduce(combine)

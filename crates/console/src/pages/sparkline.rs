@@ -1,6 +1,6 @@
 //! The recent lag of a group as a small line, for a table cell.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::lag::Accuracy;
 
 use crate::history::{History, WINDOW_MS};

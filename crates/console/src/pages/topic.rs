@@ -1,7 +1,7 @@
 //! The header and tabs of a topic's page, and its Overview tab.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::GroupStatus;
 use provision::observed::ObservedTopic;
 use topology::internal::ir::{Side, Topology};
@@ -78,7 +78,7 @@ pub(crate) fn overview(
     described: &Result<ObservedTopic, String>,
 ) -> Markup {
     let topic = described.as_ref().ok();
-    let users = topology.map(topics::users).unwrap_or_default().remove(name).unwrap_or_default();
+    let users = topology.map_or_default(topics::users).remove(name).unwrap_or_default();
     let chart = |title, unit, metric| {
         let chart = Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&users.writers);
         chart.when_empty("The console has seen no new records in this time range.").render(view, polled)
@@ -98,7 +98,7 @@ pub(crate) fn overview(
             (chart("Throughput, bytes (estimated from the log size)", Unit::BytesPerSecond, Metric::BytesIn))
         }
         (ui::card("Consumer groups", consumer_groups(view, polled, name)))
-        @let subjects = topology.map(|topology| subjects(topology, name)).unwrap_or_default();
+        @let subjects = topology.map_or_default(|topology| subjects(topology, name));
         @if !(users.writers.is_empty() && users.readers.is_empty() && subjects.is_empty()) {
             (ui::card("In the manifest", html! {
                 dl .facts {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::Layout;
 use provision::observed::ObservedTopic;
 use topology::internal::ir::Topology;
@@ -120,9 +120,9 @@ fn table(
     layout: Option<&Layout>,
     rows: Vec<Row<'_>>,
 ) -> Markup {
-    let (users, now_ms) = (topology.map(users).unwrap_or_default(), now());
+    let (users, now_ms) = (topology.map_or_default(users), now());
     let services = |row: &Row<'_>, side: for<'u> fn(&'u Users<'u>) -> &'u [&'u str]| {
-        ui::user_links(topology, users.get(row.name).map(side).unwrap_or_default())
+        ui::user_links(topology, users.get(row.name).map_or_default(side))
     };
     let mut table = Table::<Row<'_>>::new("Topics", "topic")
         .searchable(|row| row.name)

@@ -3,7 +3,7 @@
 //! The style sheet also has layout classes: `columns` (cards side by side), `toolbar` (a form in one row), `facts` (a
 //! `dl`), `scroll` (a wide region), `muted`, `mono`, `button`, `primary` and `small`.
 
-use maud::{Markup, Render, html};
+use maud::{Html as Markup, ToHtml, html};
 
 use crate::freshness::Measurement;
 
@@ -33,12 +33,12 @@ impl Tone {
     }
 }
 
-pub(crate) fn badge(tone: Tone, text: impl Render) -> Markup {
+pub(crate) fn badge(tone: Tone, text: impl ToHtml) -> Markup {
     html! { span class={ "badge " (tone.class()) } { (text) } }
 }
 
 /// A full-width message.
-pub(crate) fn notice(tone: Tone, content: impl Render) -> Markup {
+pub(crate) fn notice(tone: Tone, content: impl ToHtml) -> Markup {
     html! { div class={ "notice " (tone.class()) } { (content) } }
 }
 
@@ -55,17 +55,17 @@ pub(crate) fn staleness(stale: &[Measurement]) -> Markup {
 }
 
 /// The placeholder for an empty list. `title` says what is missing, and `hint` how to get it.
-pub(crate) fn empty(title: &str, hint: impl Render) -> Markup {
+pub(crate) fn empty(title: &str, hint: impl ToHtml) -> Markup {
     html! { div .empty { p { strong { (title) } } p { (hint) } } }
 }
 
 /// A titled section.
-pub(crate) fn card(title: impl Render, body: impl Render) -> Markup {
+pub(crate) fn card(title: impl ToHtml, body: impl ToHtml) -> Markup {
     card_with(title, html! {}, body)
 }
 
 /// A titled section with links or buttons beside its title.
-pub(crate) fn card_with(title: impl Render, aside: impl Render, body: impl Render) -> Markup {
+pub(crate) fn card_with(title: impl ToHtml, aside: impl ToHtml, body: impl ToHtml) -> Markup {
     html! { section .card { div .card-head { h2 { (title) } div .card-aside { (aside) } } (body) } }
 }
 

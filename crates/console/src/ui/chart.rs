@@ -3,7 +3,7 @@
 //! The server sends the points in an attribute of `<time-chart>`, which `assets/chart.js` draws. The legend has the
 //! latest and the highest value of each series, so the chart can be read without JavaScript and by a screen reader.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use serde_json::{Value, json};
 
 use super::{View, card, units};

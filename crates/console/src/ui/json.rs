@@ -2,7 +2,7 @@
 //!
 //! The tree is rendered from text, so that it keeps repeated fields and the spelling of numbers.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::content::{quoted, spelled, visible};
 use serde_json::Value;
 
@@ -92,13 +92,13 @@ impl<'a> Renderer<'a> {
 
     /// Renders the value that starts with `token`.
     fn node(&mut self, label: &Markup, token: &str, level: usize) -> Markup {
-        self.budget = self.budget.saturating_sub(MEMBER_COST + label.0.len());
+        self.budget = self.budget.saturating_sub(MEMBER_COST + label.clone().into_string().len());
         let (empty, brackets) = match token {
             "{" => ("{}", "{…}"),
             "[" => ("[]", "[…]"),
             _ => {
                 let scalar = scalar(token);
-                self.budget = self.budget.saturating_sub(scalar.0.len());
+                self.budget = self.budget.saturating_sub(scalar.clone().into_string().len());
                 return html! { div { (label) (scalar) } };
             }
         };
@@ -171,6 +171,6 @@ mod tests {
         let markup = tree(&json!({ "<b>": vec!["<i>"; 100_000] })).into_string();
         assert!(markup.len() < 2 * BUDGET && markup.contains(" more</div>"), "{}", markup.len());
         assert!(!markup.contains("<b>") && !markup.contains("<i>"));
-        assert!(tree(&json!([vec![0; 600_000]])).0.ends_with(" more bytes</div></div>"));
+        assert!(tree(&json!([vec![0; 600_000]])).into_string().ends_with(" more bytes</div></div>"));
     }
 }

@@ -1,6 +1,6 @@
 //! Links to the pages of topics, groups, services, connectors and actions.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::content::quoted;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use topology::internal::ir::Topology;

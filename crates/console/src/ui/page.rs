@@ -1,7 +1,7 @@
 //! The frame around the content of a page: sidebar, title, search, tabs and time range.
 
 use axum::response::Html;
-use maud::{DOCTYPE, Markup, Render, html};
+use maud::{DOCTYPE, Html as Markup, ToHtml, html};
 
 use super::{Tone, View, badge, empty, units};
 use crate::assets;
@@ -117,8 +117,11 @@ impl<'a> Page<'a> {
     }
 
     /// Sets the line below the title.
-    pub(crate) fn description(self, description: impl Render) -> Self {
-        Self { description: Some(description.render()).filter(|markup| !markup.0.is_empty()), ..self }
+    pub(crate) fn description(self, description: impl ToHtml) -> Self {
+        Self {
+            description: Some(description.to_html()).filter(|markup| !markup.clone().into_string().is_empty()),
+            ..self
+        }
     }
 
     /// Sets the buttons at the end of the title row.
@@ -142,7 +145,7 @@ impl<'a> Page<'a> {
         Self { is_live: true, ..self }
     }
 
-    pub(crate) fn render(self, content: impl Render) -> Html<String> {
+    pub(crate) fn render(self, content: impl ToHtml) -> Html<String> {
         let body = html! {
             a .skip href="#content" { "Skip to content" }
             (sidebar(self.view, self.section))

@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::{View, units};
 

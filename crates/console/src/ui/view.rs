@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::{Tone, encode};
 use crate::freshness::Measurement;

@@ -38,7 +38,7 @@ pub(super) fn scheme(environment: &Environment) -> Option<(String, Value)> {
 
 /// Adds the client-credentials flow and the scopes. The flow is omitted if its URL has variables or a password.
 fn add_flow(scheme: &mut Value, client: &OidcClient) {
-    let scope = client.scope.as_ref().map(shown).unwrap_or_default();
+    let scope = client.scope.as_ref().map_or_default(shown);
     let available: Value = scope.split_whitespace().map(|scope| (scope, "Required by the brokers.")).collect();
     let url = literal(&client.endpoint).filter(|url| topology::mask_passwords(url) == *url);
     let flow = url.map(|url| json!({ "tokenUrl": url, "availableScopes": available }));

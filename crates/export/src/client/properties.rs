@@ -91,8 +91,7 @@ impl ClientSettings<'_> {
             for schema in schemas.iter().copied().map(Some).chain(schemas.is_empty().then_some(None)) {
                 let kind = schema
                     .filter(|_| schemas.len() > 1)
-                    .map(|id| format!(" with schema {}", self.topology[id].name))
-                    .unwrap_or_default();
+                    .map_or_default(|id| format!(" with schema {}", self.topology[id].name));
                 for (name, text) in self.topology.constant_headers(topic, schema) {
                     notes.push(format!("A value of {}{kind} has the header {name}: {text}", topic.name));
                 }

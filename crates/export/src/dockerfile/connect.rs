@@ -34,7 +34,7 @@ pub fn connect(topology: &Topology, root: &Path, image: Option<&ImagePattern>) -
     let BuildContext { context, project, .. } = containing(root, &paths);
     let command = |(plugin, number): (&Plugin, usize)| match plugin {
         Plugin::Maven(MavenArtifact { group, artifact, version, extension, classifier }) if extension == "jar" => {
-            let classifier = classifier.as_ref().map(|classifier| format!(" {classifier}")).unwrap_or_default();
+            let classifier = classifier.as_ref().map_or_default(|classifier| format!(" {classifier}"));
             format!("library /plugins/{number} {group} {artifact} {version}{classifier}\n")
         }
         Plugin::Maven(coordinates) => format!("archive /plugins/{number} {coordinates}\n"),

@@ -35,7 +35,7 @@ impl System<'_> {
         let rule = (!peers.is_empty()).then(|| json!({ "from": peers }));
         documents.push(self.network_policy(&client, rule.as_slice()));
         documents.extend(console::scraped(self.topology).map(|(service, port)| self.discovery(service, port)));
-        let namespace = self.placement.namespace.map(|own| format!(" -n {}", own.as_str())).unwrap_or_default();
+        let namespace = self.placement.namespace.map_or_default(|own| format!(" -n {}", own.as_str()));
         let header = format!(
             "The read-only console. Build its image with the output of `topology export dockerfile --console`. Open it with:\n  \
              kubectl{namespace} port-forward service/{name} {PORT}\n\

@@ -46,7 +46,7 @@ impl System<'_> {
 }
 
 fn items<T>(list: Option<Spanned<Vec<T>>>) -> Vec<T> {
-    list.map(|list| list.value).unwrap_or_default()
+    list.map_or_default(|list| list.value)
 }
 
 fn toleration(Toleration { key, value, effect, .. }: Toleration) -> Json {

@@ -45,7 +45,7 @@ impl<'a> TopicChanges<'a> {
             target += &format!(" --registry-url {registry}");
         }
         let has_edited_flows = previous.is_some_and(|previous| previous.flows.are_edited(topology, environment));
-        let edits = previous.map(|previous| previous.flows.edits(topology, environment)).unwrap_or_default();
+        let edits = previous.map_or_default(|previous| previous.flows.edits(topology, environment));
         Self { topology, target, previous, has_edited_flows, edits }
     }
 

@@ -198,7 +198,7 @@ impl Artifact {
         let Self { group, artifact, version, extension, classifier } = self;
         let provided = PROVIDED.map(|name| ("org.apache.kafka", name));
         let exclusions = maven::exclusions(if extension == "jar" { &provided[..] } else { &[("*", "*")] });
-        let classifier = classifier.as_ref().map(|name| format!("<classifier>{name}</classifier>")).unwrap_or_default();
+        let classifier = classifier.as_ref().map_or_default(|name| format!("<classifier>{name}</classifier>"));
         maven::pom(&format!(
             "    <dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId><version>{version}</version>\
              <type>{extension}</type>{classifier}<exclusions>{exclusions}</exclusions></dependency>\n"

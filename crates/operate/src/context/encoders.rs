@@ -106,11 +106,11 @@ impl Encoders {
                 Failure::findings(format!("cannot encode the {}s of `{topic}`", side.as_str())).because(&error)
             });
         }
-        let subjects = context.manifest().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
+        let subjects = context.manifest().map_or_default(|topology| subjects(topology, declared, side));
         if subjects.is_empty() {
             return Ok(Self::of(vec![Choice::plain(payload(declared, side))]));
         }
-        let desired = context.manifest().map(Desired::of).unwrap_or_default();
+        let desired = context.manifest().map_or_default(Desired::of);
         let (mut choices, mut unapplied) = (Vec::new(), Vec::new());
         for (subject, message, name, encoding) in subjects {
             let unregistered = || {

@@ -84,7 +84,7 @@ pub(crate) fn document(client: &Client, version: &SchemaVersion) -> Result<Resul
     let parsed = Document::parse(&source, Strictness::Lenient);
     let error = parsed.findings.into_iter().find(|finding| finding.severity == Severity::Error);
     Ok(parsed.document.ok_or_else(|| {
-        let why = error.map(|finding| finding.message).unwrap_or_default();
+        let why = error.map_or_default(|finding| finding.message);
         format!("cannot parse schema {id}: {why}")
     }))
 }

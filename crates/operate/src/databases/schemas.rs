@@ -133,7 +133,7 @@ impl SchemaFile {
         };
         let earlier = before.as_deref().map(|text| serde_json::from_str(text.trim_start_matches('\u{feff}')));
         let earlier = earlier.transpose().map_err(|error| unreadable(&error))?;
-        let changes = earlier.map(|earlier| schema.refresh(earlier)).unwrap_or_default();
+        let changes = earlier.map_or_default(|earlier| schema.refresh(earlier));
         Ok(Self {
             path: path.clone(),
             is_compatible: changes.iter().all(ColumnChange::is_compatible),
@@ -197,7 +197,7 @@ fn title(topology: &Topology, connector: &Connector, table: &CapturedTable, part
 }
 
 fn no_source(topology: &Topology, name: Option<&str>) -> Failure {
-    let named = name.map(|name| format!(" `{name}`")).unwrap_or_default();
+    let named = name.map_or_default(|name| format!(" `{name}`"));
     let others: Vec<&str> = sources(topology, None).into_iter().map(|it| it.name.as_str()).collect();
     let help = match others.as_slice() {
         [] => "declare a source with `database` and `tables`".to_owned(),

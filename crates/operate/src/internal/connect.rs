@@ -32,7 +32,7 @@ pub fn declared(project: &Project, environment: &Environment) -> Declared {
         let running = running_endpoints(project, environment);
         let declared =
             |own: Endpoints| Declared { bootstrap_servers: own.bootstrap_servers, registry_url: own.registry_url };
-        return running.map(declared).unwrap_or_default();
+        return running.map_or_default(declared);
     };
     let registry_url = match &environment.registry {
         Registry::External { url, .. } => Some(registry_url(url, lookup).unwrap_or_else(|_| url.value.clone())),

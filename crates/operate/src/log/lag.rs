@@ -16,7 +16,7 @@ pub async fn observe_lag(poller: &ClusterPoller, topology: Option<&Topology>) ->
 
 /// Like [`observe_lag`], with what the log shows about the groups and the topics.
 pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&Topology>) -> (Sample, LagReport) {
-    let subscriptions = topology.map(provision::internal::subscriptions).unwrap_or_default();
+    let subscriptions = topology.map_or_default(provision::internal::subscriptions);
     let topics = topology.into_iter().flat_map(Topology::topics).map(|(_, topic)| topic.name.to_string());
     let (topics, start): (Vec<String>, _) = (topics.collect(), Instant::now());
     let (groups, report) = match poller.poll_lag(&subscriptions, &topics).await {
@@ -26,15 +26,15 @@ pub(crate) async fn observe_backlogs(poller: &ClusterPoller, topology: Option<&T
         }
         Err(error) => (Err(error.to_string()), LagReport::default()),
     };
-    let written = groups.as_ref().map(|groups| written(topics, groups, &report)).unwrap_or_default();
-    let (took, delayed) = (start.elapsed().saturating_sub(report.read_time), topology.map(delayed).unwrap_or_default());
+    let written = groups.as_ref().map_or_default(|groups| written(topics, groups, &report));
+    let (took, delayed) = (start.elapsed().saturating_sub(report.read_time), topology.map_or_default(delayed));
     (Sample { processes: None, groups, written, delayed, took, failure: None }, report)
 }
 
 /// Clears the lag of groups that only store progress and consume nothing: outbox relays, dead-letter replays and
 /// savepoints.
 fn clear_progress_groups(topology: Option<&Topology>, groups: &mut [GroupStatus], report: &mut LagReport) {
-    let relays: Vec<String> = topology.map(outbox_groups).unwrap_or_default();
+    let relays: Vec<String> = topology.map_or_default(outbox_groups);
     let dead_letters = FailureRole::DeadLetters.suffix();
     let is_declared = |name: &str| {
         let mut declared = topology

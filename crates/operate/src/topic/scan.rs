@@ -166,7 +166,7 @@ impl<'a> TopicScan<'a> {
     ) -> Result<(), Failure> {
         let Self { context, mut reader, runtime, extent, deserializers } = self;
         let filter = filter.cloned().map(RecordFilter::new);
-        progress.tally = filter.as_ref().map(RecordFilter::tally).unwrap_or_default();
+        progress.tally = filter.as_ref().map_or_default(RecordFilter::tally);
         let decoder = context.decoder(context.schemas()?).with_deserializers(deserializers);
         let mut matcher = Matcher { context, decoder, filter, limit: limit.unwrap_or(u64::MAX), progress, each };
         let result = runtime.block_on(interrupt::until_signal(async {

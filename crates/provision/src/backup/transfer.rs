@@ -47,7 +47,7 @@ impl Client {
     }
 
     fn settings(&self, scope: Scope<'_>) -> Result<Settings, Refusal> {
-        let config = self.config(scope)?.map(|config| fields(&config)).unwrap_or_default();
+        let config = self.config(scope)?.map_or_default(|config| fields(&config));
         Ok(Settings { config, mode: self.mode_if_supported(scope)? })
     }
 

@@ -41,7 +41,7 @@ impl Target {
 
     /// Describes the target with its cluster id.
     pub fn describe(&self, cluster_id: &str) -> String {
-        let environment = self.environment.as_ref().map(|name| format!("environment {name}, ")).unwrap_or_default();
+        let environment = self.environment.as_ref().map_or_default(|name| format!("environment {name}, "));
         let note = self.overridden_by.as_ref().map(|variable| format!(" ({variable} overrides the environment)"));
         let servers = self.bootstrap_servers.join(",");
         format!("{environment}bootstrap servers {servers}, cluster id {cluster_id}{}", note.unwrap_or_default())

@@ -156,7 +156,7 @@ impl Inspection {
             };
             let check = checks.get(claimed);
             let unreadable = unreadable.or_else(|| check?.unreadable.clone());
-            match with_differences(fate, check.map(|check| check.differences.clone()).unwrap_or_default()) {
+            match with_differences(fate, check.map_or_default(|check| check.differences.clone())) {
                 Some(fate) => drift.changes.push(Drifted { claimed: claimed.clone(), fate }),
                 None => drift.unchanged += usize::from(unreadable.is_none()),
             }

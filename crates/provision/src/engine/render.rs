@@ -95,7 +95,7 @@ impl Plan {
     }
 
     fn summary(&self, paint: Paint) -> String {
-        let remark = self.remark().map(|remark| format!(" {}", paint.change(remark))).unwrap_or_default();
+        let remark = self.remark().map_or_default(|remark| format!(" {}", paint.change(remark)));
         self.totals(paint) + &remark + if self.is_partial() { " The plan is partial." } else { "" }
     }
 

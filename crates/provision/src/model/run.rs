@@ -131,7 +131,7 @@ impl Purpose {
 impl Invocation {
     /// The command that repeats this run, without the leading `topology`.
     pub fn again(&self) -> String {
-        let undoes = self.undoes.as_ref().map(|run| format!(" {run}")).unwrap_or_default();
+        let undoes = self.undoes.as_ref().map_or_default(|run| format!(" {run}"));
         format!("{}{undoes}", self.purpose.as_str())
     }
 }

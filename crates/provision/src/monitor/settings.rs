@@ -68,7 +68,7 @@ impl ObservedTopic {
         let setting = |(name, value): (String, String)| {
             let source = if self.config.contains_key(&name) { SettingSource::Topic } else { SettingSource::Unknown };
             let is_sensitive = is_secret(&name, &value);
-            let value = Some(value).filter(|_| !is_sensitive);
+            let value = (!is_sensitive).then_some(value);
             EffectiveSetting { name, value, source, inherited_from: None, is_sensitive, is_read_only: false }
         };
         values.into_iter().map(setting).collect()

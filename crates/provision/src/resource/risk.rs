@@ -36,7 +36,7 @@ impl<'a> Assessor<'a> {
         let (seen, planned) = (self.observed.topics.get(topic), self.configured.get(topic));
         let mut config = match (seen, planned) {
             (None, Some(Change::CreateTopic(change))) => change.config.clone(),
-            (seen, _) => seen.map(|seen| seen.config.clone()).unwrap_or_default(),
+            (seen, _) => seen.map_or_default(|seen| seen.config.clone()),
         };
         if let Some(Change::AlterConfig(change)) = planned {
             config.retain(|key, _| !change.config.contains_key(key));

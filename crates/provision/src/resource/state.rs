@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use digest_io::IoWrapper;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use topology::internal::access::{Acl, DeclaredAcl, GRANTED, Need, Right, listed, needs};
@@ -326,10 +327,10 @@ impl Desired {
     ///
     /// Never: maps with string keys can always be serialized to JSON.
     pub fn digest(&self) -> String {
-        let mut hash = Sha256::new();
+        let mut hash = IoWrapper(Sha256::new());
         // Serializing directly into the hash avoids a second copy of thousands of schemas in memory.
         serde_json::to_writer(&mut hash, self).expect("maps with string keys serialize");
-        hash.finalize().iter().fold(String::with_capacity(64), |hex, byte| hex + &format!("{byte:02x}"))
+        hex::encode(hash.0.finalize())
     }
 
     /// Adds the ACLs that the manifest implies, if it manages access.

@@ -79,7 +79,7 @@ impl<'a> Content<'a> {
         if self.reading.header_indexes.is_some() {
             return self.bytes.unwrap_or_default();
         }
-        self.bytes.and_then(Frame::of).map(|frame| frame.payload).unwrap_or_default()
+        self.bytes.and_then(Frame::of).map_or_default(|frame| frame.payload)
     }
 
     /// Bytes that start with the message indexes of Protobuf.

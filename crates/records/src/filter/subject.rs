@@ -90,7 +90,7 @@ impl<'a> Element<'a> {
     }
 
     fn unknown_bytes(&self) -> &'a [u8] {
-        self.content.map(Content::unknown_bytes).unwrap_or_default()
+        self.content.map_or_default(Content::unknown_bytes)
     }
 
     pub(super) fn bytes(&self) -> &'a [u8] {

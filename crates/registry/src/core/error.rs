@@ -18,7 +18,7 @@ pub(crate) enum ApiError {
     SettingNotFound(String, &'static str),
     #[error("Version {0} not found.")]
     VersionNotFound(String),
-    #[error("Schema {}not found", .0.as_ref().map(|id| format!("{id} ")).unwrap_or_default())]
+    #[error("Schema {}not found", .0.as_ref().map_or_default(|id| format!("{id} ")))]
     SchemaNotFound(Option<String>),
     #[error("Subject '{0}' was soft deleted. Set permanent=true to delete permanently")]
     SubjectSoftDeleted(Subject),

@@ -207,6 +207,6 @@ impl ReloadLog {
 }
 
 fn describe(error: &dyn std::error::Error) -> String {
-    let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+    let cause = error.source().map_or_default(|cause| format!(": {cause}"));
     format!("{error}{cause}")
 }

@@ -358,6 +358,6 @@ fn apply(replica: &Replica, message: &BorrowedMessage<'_>) {
 
 fn skip_invalid(replica: &Replica, offset: i64, poison: &RecordError) {
     replica.poison.fetch_add(1, Ordering::Relaxed);
-    let cause = poison.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+    let cause = poison.source().map_or_default(|cause| format!(": {cause}"));
     tracing::warn!(offset, "skipped a record of the schemas topic: {poison}{cause}");
 }

@@ -242,7 +242,7 @@ impl Source {
     /// The name of a reference, or an empty string for the schema itself.
     fn file_name(&self, file: usize) -> String {
         let reference = file.checked_sub(1).and_then(|position| self.references.get(position));
-        reference.map(|reference| reference.name.to_string()).unwrap_or_default()
+        reference.map_or_default(|reference| reference.name.to_string())
     }
 }
 

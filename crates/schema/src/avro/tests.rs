@@ -246,7 +246,7 @@ fn a_truncated_file_never_panics() {
 #[test]
 fn replacing_any_string_never_panics() {
     let starts: Vec<usize> = ORDER.match_indices('"').map(|(at, _)| at).collect();
-    for pair in starts.chunks_exact(2) {
+    for pair in starts.as_chunks::<2>().0 {
         for replacement in ["null", "7", "[]", "{}", "\"\"", "\"record\"", "\"Order\""] {
             let _either = one(&format!("{}{replacement}{}", &ORDER[..pair[0]], &ORDER[pair[1] + 1..]));
         }

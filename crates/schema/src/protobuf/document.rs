@@ -58,7 +58,7 @@ impl Document {
         };
         let spans = self.spans.get(number)?.get_or_init(|| {
             let parsed = load::parse(file, text, number).ok();
-            parsed.map(|descriptor| Spans::new(&descriptor, text)).unwrap_or_default()
+            parsed.map_or_default(|descriptor| Spans::new(&descriptor, text))
         });
         Some(Place { file: number, span: spans.exact(path)? })
     }

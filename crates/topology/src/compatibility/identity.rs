@@ -64,7 +64,7 @@ impl Topology {
     /// The identities that generated code declares. They lack the user's functions and the values of settings, which
     /// are added when an identity is resolved.
     pub fn declared_identities(&self, service: &Service) -> StateIdentities {
-        Analysis::of(self, service).map(|analysis| analysis.identities()).unwrap_or_default()
+        Analysis::of(self, service).map_or_default(|analysis| analysis.identities())
     }
 
     /// The identities that a processor has in an environment, as far as the manifest determines its settings.
@@ -276,7 +276,7 @@ impl<'t> Analysis<'t> {
         let is_inferred = matches!(into, Payload::Schema(schema) if topology[schema].is_built_in());
         let is_short_digest = |text: &str| text.len() == 6 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
         let field = |(position, (field, outcome)): (usize, (Option<&Spanned<String>>, &Outcome))| {
-            let name = field.map(|field| field.value.clone()).unwrap_or_default();
+            let name = field.map_or_default(|field| field.value.clone());
             let value_type = match &stored {
                 Some(stored) => stored.accumulator.functions.get(position).and_then(|one| one.fixed_type.as_deref()),
                 None => into.primitive_name(),

@@ -189,7 +189,7 @@ impl Section {
 
     /// Consumes a key and returns its list items. A single value counts as a list of one.
     pub(super) fn items(&mut self, key: &str) -> Vec<Node> {
-        self.take(key).map(Node::into_items).unwrap_or_default()
+        self.take(key).map_or_default(Node::into_items)
     }
 
     /// Consumes a boolean key, ignoring the case of its value. An absent key is `false`.

@@ -350,7 +350,7 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
     };
     let mut own = Vec::new();
     for topic in topology.flow_topics(service) {
-        let sources = service.processor().map(|processor| processor.sources(topic.role.stage())).unwrap_or_default();
+        let sources = service.processor().map_or_default(|processor| processor.sources(topic.role.stage()));
         let sources: Vec<&TopicLoad> = sources.iter().map(|id| &topics[id.index()]).collect();
         let written: f64 = sources.iter().map(|source| source.written).sum();
         let at_peak: f64 = sources.iter().map(|source| source.written * source.peak).sum();

@@ -94,7 +94,7 @@ impl Completer<'_> {
         let is_one_word = cursor.before().chars().all(|c| is_name(c) || matches!(c, '"' | '\''));
         let is_key = is_mapping && is_one_word && (cursor.is_key || is_item);
         if !is_key && types.iter().any(|of| matches!(of, Type::Expression)) {
-            let items = (self.flow)().map(|flow| flow.variables()).unwrap_or_default();
+            let items = (self.flow)().map_or_default(|flow| flow.variables());
             return Completions { range: cursor.range(is_identifier), items };
         }
         let mut items = Vec::new();
@@ -122,7 +122,7 @@ impl Completer<'_> {
                 keys.map(|key| CompletionKind::Key.item(key.name, key.doc)).collect()
             }
             Type::Map(MapKey::Reference(symbol), _) => self.names(symbol),
-            Type::Map(MapKey::Field, _) => (self.flow)().map(|flow| flow.output_fields()).unwrap_or_default(),
+            Type::Map(MapKey::Field, _) => (self.flow)().map_or_default(|flow| flow.output_fields()),
             Type::Map(MapKey::TopicConfig, _) => {
                 grammar::topic_configs().map(|name| CompletionKind::Key.item(name, "")).collect()
             }

@@ -51,18 +51,18 @@ impl Project {
             }
             Symbol::Schema => {
                 let (id, schema) = topology.schemas().find(|(_, schema)| schema.name.as_str() == name.text)?;
-                let record = topology.record_name(id).map(|record| format!("\n- type: `{record}`")).unwrap_or_default();
+                let record = topology.record_name(id).map_or_default(|record| format!("\n- type: `{record}`"));
                 ("schema", schema.doc.as_deref(), format!("- file: `{}`{record}", schema.file))
             }
             Symbol::Environment | Symbol::Policy => return None,
         };
-        let doc = doc.map(|doc| format!("{doc}\n\n")).unwrap_or_default();
+        let doc = doc.map_or_default(|doc| format!("{doc}\n\n"));
         Some(format!("{noun} `{}`\n\n{doc}{facts}", name.text))
     }
 }
 
 fn key(cursor: &Cursor<'_>) -> Option<String> {
-    let word = Some(cursor.word()).filter(|_| cursor.is_key)?;
+    let word = cursor.is_key.then_some(cursor.word())?;
     cursor.types(cursor.parent()).into_iter().find_map(|of| match of {
         Type::Mapping(shape) => shape.key(&word).map(|key| format!("`{}`\n\n{}", key.name, key.doc)),
         Type::Map(MapKey::LintCode, _) => {

@@ -223,7 +223,7 @@ impl Service {
     /// The topics that it reads through its consumer group. Global tables are excluded, because no offsets are
     /// committed for them.
     pub fn reads_as_group(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
-        let globals = self.processor().map(Processor::globals).unwrap_or_default();
+        let globals = self.processor().map_or_default(Processor::globals);
         self.reads().filter(move |topic| !globals.contains(&topic.value))
     }
 

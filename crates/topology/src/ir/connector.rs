@@ -193,7 +193,7 @@ impl MavenArtifact {
     /// The path of its file in a repository.
     pub fn path(&self) -> String {
         let Self { group, artifact, version, extension, classifier } = self;
-        let classifier = classifier.as_ref().map(|classifier| format!("-{classifier}")).unwrap_or_default();
+        let classifier = classifier.as_ref().map_or_default(|classifier| format!("-{classifier}"));
         format!("{}/{artifact}/{version}/{artifact}-{version}{classifier}.{extension}", group.replace('.', "/"))
     }
 }

@@ -91,7 +91,7 @@ impl Service {
 
     /// The names of its retry and dead-letter topics that are not declared.
     pub(crate) fn internal_failure_names(&self) -> Vec<(TopicName, FailureRole)> {
-        let mut names = self.reading().map(Reading::failure_names).unwrap_or_default();
+        let mut names = self.reading().map_or_default(Reading::failure_names);
         names.retain(|(_, role)| *role != FailureRole::DeadLetters || self.dead_letters().is_none());
         names
     }

@@ -78,7 +78,7 @@ impl Topology {
             partitions: topic.partitions,
             replication_factor: topic.replication_factor,
             config: topic.config,
-            sources: service.processor().map(|flow| flow.sources(topic.role.stage())).unwrap_or_default(),
+            sources: service.processor().map_or_default(|flow| flow.sources(topic.role.stage())),
         });
         failures.chain(flows).collect()
     }

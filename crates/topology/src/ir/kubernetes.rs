@@ -133,8 +133,8 @@ impl TaintEffect {
 /// Formats the toleration in the notation of `kubectl taint`: `key=value:effect`.
 impl fmt::Display for Toleration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let value = self.value.as_ref().map(|value| format!("={value}")).unwrap_or_default();
-        let effect = self.effect.map(|effect| format!(":{}", effect.as_str())).unwrap_or_default();
+        let value = self.value.as_ref().map_or_default(|value| format!("={value}"));
+        let effect = self.effect.map_or_default(|effect| format!(":{}", effect.as_str()));
         write!(f, "{}{value}{effect}", self.key)
     }
 }

@@ -357,7 +357,7 @@ impl Service {
     /// The topics that it reads through its consumer group. Every instance reads all partitions of the others, and
     /// commits no offsets for them: those are global tables, and the topics of a broadcast consumer.
     pub fn reads_as_group(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
-        let globals = self.processor().map(Processor::globals).unwrap_or_default();
+        let globals = self.processor().map_or_default(Processor::globals);
         self.reads().filter(move |topic| !self.is_broadcast() && !globals.contains(&topic.value))
     }
 

@@ -53,7 +53,7 @@ impl Processor {
             Operation::Map { .. } => *function == Function::Last && updates.row_key != RowKey::Regrouped,
             _ => stage.keeps_rows_of(origin),
         });
-        let argument = argument.as_ref().map(Expression::words).unwrap_or_default();
+        let argument = argument.as_ref().map_or_default(Expression::words);
         let argument = argument.strip_prefix("event.").unwrap_or(&argument);
         let source = origin.functions().find(|(name, _)| *name == argument).map(|(_, function)| function);
         let is_monotonic = matches!(

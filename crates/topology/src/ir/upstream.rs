@@ -24,7 +24,7 @@ impl Operation {
         match self {
             Self::Suppress { wait } | Self::Reorder { grace: wait } => Some(*wait),
             Self::Aggregate(Aggregate { window: Some(window), .. }) if window.emit == Emit::Final => {
-                let shift = window.time_zone.as_ref().map(TimeZone::largest_shift).unwrap_or_default();
+                let shift = window.time_zone.as_ref().map_or_default(TimeZone::largest_shift);
                 Some(window.length().saturating_add(shift).saturating_add(window.grace))
             }
             Self::Join(Join { within: Some(within), kind, .. }) if kind.value != JoinKind::Inner => {

@@ -116,7 +116,7 @@ impl Topic {
 
     /// The declared partitioner, or the default.
     pub fn partitioner(&self) -> Partitioner {
-        self.partitioner.as_ref().map(|declared| declared.value).unwrap_or_default()
+        self.partitioner.as_ref().map_or_default(|declared| declared.value)
     }
 }
 

@@ -141,7 +141,7 @@ impl Target {
         Self {
             description: format!("topic `{}`", topic.name),
             // The topic with the ownership records belongs to no file, even if a file declares it.
-            declared: Some(topic.declared).filter(|_| topic.name.as_str() != Topic::OWNERSHIP_RECORDS),
+            declared: (topic.name.as_str() != Topic::OWNERSHIP_RECORDS).then_some(topic.declared),
             declaration: Some(Declaration::Topic(id)),
             topic: Some(topic.name.to_string()),
         }

@@ -162,7 +162,7 @@ impl<'t> Reader<'t> {
         let mut seen: BTreeSet<TopicId> = sources.iter().filter_map(unordered).collect();
         let (mut open, mut causes) = (seen.iter().copied().collect::<Vec<_>>(), Vec::new());
         while let Some(id) = open.pop() {
-            let (topic, all) = (&topology[id], writers.get(&id).map(Vec::as_slice).unwrap_or_default());
+            let (topic, all) = (&topology[id], writers.get(&id).map_or_default(Vec::as_slice));
             for &writer in all {
                 let mut disorders = Vec::from_iter(writer.interleaving(topology, topic, all));
                 if drops_late(self.stage) {

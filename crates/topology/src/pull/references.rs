@@ -128,7 +128,7 @@ impl<'a> Placement<'a> {
 
     fn new_file(&mut self, link: &Link<'_, 'a>, version: Option<u32>) -> Result<String, PullError> {
         let key = link.target;
-        let suffix = version.map(|number| format!("-v{number}")).unwrap_or_default();
+        let suffix = version.map_or_default(|number| format!("-v{number}"));
         let name = self.free_name(self.document(key)?.record_name().as_deref(), key.0, &suffix);
         // An imported file is where other tools look for it.
         let import = link.name.strip_suffix(self.copies.catalog.version(key).extension()).filter(|_| version.is_none());

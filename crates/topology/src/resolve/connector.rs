@@ -121,7 +121,7 @@ fn connector<'t>(
     if has_tables {
         refuse_topic_keys(&mut own, Layer::Declaration, findings);
     }
-    let unchecked = fields.get("unchecked_keys").map(|field| field.one_or_many()).unwrap_or_default();
+    let unchecked = fields.get("unchecked_keys").map_or_default(|field| field.one_or_many());
     let unchecked_keys =
         unchecked.iter().filter_map(|key| Some(key.text("a key", findings)?.value.to_owned())).collect();
     let doc = fields.get("doc").and_then(|field| field.prose(findings));

@@ -37,7 +37,7 @@ pub(super) fn resolve<'t>(
         defaults.and_then(|field| Fields::read(&ENVIRONMENT_DEFAULTS, None, field.key, field.value, findings));
     let mut overrides = Overrides {
         defaults: topic::defaults(defaults.as_ref(), findings),
-        internal_retention: defaults.map(|fields| internal::retention(&fields, findings)).unwrap_or_default(),
+        internal_retention: defaults.map_or_default(|fields| internal::retention(&fields, findings)),
         has_connect: !targets.connectors.list.is_empty() && !all("connect").is_empty(),
         ..Overrides::default()
     };

@@ -48,7 +48,7 @@ pub(super) struct Topics<'t> {
 pub(super) fn defaults(defaults: Option<&Fields<'_>>, findings: &mut Findings) -> TopicSettings {
     let field = defaults.and_then(|fields| fields.get("topics"));
     let fields = field.and_then(|field| Fields::read(&TOPIC_DEFAULTS, None, field.key, field.value, findings));
-    fields.map(|fields| settings(&fields, findings)).unwrap_or_default()
+    fields.map_or_default(|fields| settings(&fields, findings))
 }
 
 /// Reads `topics`, and adds those that tables imply. `fallback` replaces a key or value type that has an error.

@@ -136,7 +136,7 @@ pub fn recording(topology: &Topology) -> Topology {
 /// The `names` of the next lock file.
 pub fn recorded(topology: &Topology) -> BTreeMap<String, String> {
     let recorded = topology.name_lock.recorded.as_ref();
-    recorded.map(|names| names.lock().unwrap_or_else(PoisonError::into_inner).clone()).unwrap_or_default()
+    recorded.map_or_default(|names| names.lock().unwrap_or_else(PoisonError::into_inner).clone())
 }
 
 /// The entries of the lock that a merge has left with two owners, both of whose files exist.

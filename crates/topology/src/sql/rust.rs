@@ -147,7 +147,7 @@ impl<'w> Writer<'w> {
             Root::OptionalSide(own) => {
                 let (name, value) = (side(own), of(Some(Stored::variable(side(own)))).code(&arguments[0])?.option());
                 let guard = arguments.get(1).map(|guard| self.condition(guard)).transpose()?;
-                let guard = guard.map(|guard| format!(" if {guard}")).unwrap_or_default();
+                let guard = guard.map_or_default(|guard| format!(" if {guard}"));
                 let text = format!("match {name} {{ Some({name}){guard} => {}, _ => None }}", value.text);
                 Ok(Code { text, is_atom: false, ..value })
             }
@@ -166,8 +166,13 @@ impl<'w> Writer<'w> {
         let is_borrowed = results[0].is_borrowed;
         let results: Vec<String> =
             results.into_iter().map(|it| if case.is_nullable { it.option() } else { it }.text).collect();
-        let conditions =
-            case.args.chunks_exact(2).map(|branch| self.is_true(&branch[0])).collect::<Written<Vec<Code>>>()?;
+        let conditions = case
+            .args
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .map(|branch| self.is_true(&branch[0]))
+            .collect::<Written<Vec<Code>>>()?;
         let text = if let ([condition], [then, otherwise]) = (&conditions[..], &results[..]) {
             format!("if {} {{ {then} }} else {{ {otherwise} }}", condition.text)
         } else {

@@ -116,17 +116,23 @@ impl<'t, 'f> Builder<'t, 'f> {
 
     fn take(&mut self, event: Event<'t>, span: Span) -> Result<(), Stop> {
         match event {
-            Event::DocumentStart(..) if self.takes_several => self.tree.earlier.extend(self.tree.root.take()),
-            Event::DocumentStart(..) if self.has_document => {
+            Event::DocumentStart { .. } if self.takes_several => self.tree.earlier.extend(self.tree.root.take()),
+            Event::DocumentStart { .. } if self.has_document => {
                 return Err(Stop::Finished(Box::new(self.second_document(span))));
             }
-            Event::DocumentStart(..) => self.has_document = true,
-            Event::Scalar(text, style, anchor, tag) => self.scalar(text, style, anchor, tag.as_deref(), span),
-            Event::SequenceStart(_, anchor, tag) => self.start(Shape::Sequence, span, anchor, tag.as_deref())?,
-            Event::MappingStart(_, anchor, tag) => self.start(Shape::Mapping, span, anchor, tag.as_deref())?,
-            Event::SequenceEnd | Event::MappingEnd => self.end(span),
-            Event::Alias(anchor) => self.alias(anchor, span),
-            Event::UnresolvedAlias(name) => {
+            Event::DocumentStart { .. } => self.has_document = true,
+            Event::Scalar { value, style, anchor_id, tag, .. } => {
+                self.scalar(value, style, anchor_id, tag.as_deref(), span);
+            }
+            Event::SequenceStart { anchor_id, tag, .. } => {
+                self.start(Shape::Sequence, span, anchor_id, tag.as_deref())?;
+            }
+            Event::MappingStart { anchor_id, tag, .. } => {
+                self.start(Shape::Mapping, span, anchor_id, tag.as_deref())?;
+            }
+            Event::SequenceEnd { .. } | Event::MappingEnd { .. } => self.end(span),
+            Event::Alias { anchor_id, .. } => self.alias(anchor_id, span),
+            Event::UnresolvedAlias { name, .. } => {
                 let finding = errors::unknown_alias(&name, self.location(span));
                 self.unusable(span, Some(finding));
             }
@@ -141,13 +147,13 @@ impl<'t, 'f> Builder<'t, 'f> {
             return self.unusable(span, Some(finding));
         }
         self.check_tag(tag, span);
-        // The parser reports an absent scalar as `~` with an empty span. A block of blank lines has an empty span too.
-        let text = if style == ScalarStyle::Plain && span.start == span.end { Cow::Borrowed("") } else { text };
+        // The parser reports an absent scalar as `~`.
+        let text = if style.is_omitted() { Cow::Borrowed("") } else { text };
         let has_tag = |name: &str| tag.is_some_and(|tag| tag.is_yaml_core_schema_tag(name));
         let is_typed = ["int", "float", "bool", "null"].into_iter().any(has_tag);
         let scalar = Scalar {
             verbatim: verbatim(self.text, &text, style, span),
-            is_plain: is_typed || style == ScalarStyle::Plain && !has_tag("str"),
+            is_plain: is_typed || matches!(style, ScalarStyle::Plain { .. }) && !has_tag("str"),
             text,
         };
         let node = self.add(span, Content::Scalar(scalar));
@@ -235,7 +241,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     fn entries(&mut self, children: &[Link]) -> Vec<Entry> {
         let mut entries = Vec::with_capacity(children.len() / 2);
         let mut merged = Vec::new();
-        for pair in children.chunks_exact(2) {
+        for pair in children.as_chunks::<2>().0 {
             let entry = Entry { key: pair[0], value: pair[1] };
             match &self.tree.nodes[entry.key.node as usize].content {
                 Content::Scalar(key) if key.is_plain && key.text == "<<" => merged.push(entry.value),
@@ -392,9 +398,9 @@ fn scalar_text<'n>(nodes: &'n [Node<'_>], link: Link) -> &'n str {
 fn verbatim(file: &str, text: &str, style: ScalarStyle, span: Span) -> Option<Verbatim> {
     let written = file.get(span.range())?;
     let (inside, quotes) = match style {
-        ScalarStyle::SingleQuoted => (written.get(1..written.len().checked_sub(1)?)?, Quotes::Single),
-        ScalarStyle::DoubleQuoted => (written.get(1..written.len().checked_sub(1)?)?, Quotes::Double),
-        ScalarStyle::Plain | ScalarStyle::Literal | ScalarStyle::Folded => (written, Quotes::None),
+        ScalarStyle::SingleQuoted { .. } => (written.get(1..written.len().checked_sub(1)?)?, Quotes::Single),
+        ScalarStyle::DoubleQuoted { .. } => (written.get(1..written.len().checked_sub(1)?)?, Quotes::Double),
+        _ => (written, Quotes::None),
     };
     let skipped = u32::from(quotes != Quotes::None);
     Verbatim::find(text, inside, span.start.checked_add(skipped)?, quotes)

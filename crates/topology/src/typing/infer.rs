@@ -277,7 +277,7 @@ impl<'i> Infer<'i> {
             let outer = || if name == "None" { Type::Unknown.optional() } else { self.scope.name(&name) };
             return self.local(&name).unwrap_or_else(outer);
         }
-        let variant = path.segments.last().map(|last| last.ident.to_string()).unwrap_or_default();
+        let variant = path.segments.last().map_or_default(|last| last.ident.to_string());
         let owner = self.named(path.segments.iter().take(path.segments.len() - 1));
         let is_variant = match &owner {
             Type::Named(Named::Avro(id)) => self.types().rust.symbols(*id).contains(&variant),

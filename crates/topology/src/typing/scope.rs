@@ -48,7 +48,7 @@ impl<'s> ProcessorScope<'s> {
         Self {
             types,
             functions: functions.map(|functions| &functions.names),
-            signatures: functions.map(|functions| types.signatures(functions)).unwrap_or_default(),
+            signatures: functions.map_or_default(|functions| types.signatures(functions)),
             settings: service.expression_settings(),
         }
     }

@@ -135,7 +135,7 @@ fn benchmark(arg: &str) -> Option<Selection<'_>> {
 }
 
 fn jobs_of(benchmark: &str) -> &'static [&'static str] {
-    BENCHMARKS.iter().find(|&&(name, _)| name == benchmark).map(|&(_, jobs)| jobs).unwrap_or_default()
+    BENCHMARKS.iter().find(|&&(name, _)| name == benchmark).map_or_default(|&(_, jobs)| jobs)
 }
 
 fn unknown(arg: &str, preceding: Option<&str>) -> String {

@@ -21,8 +21,8 @@ const FROM_CONDA: [(&str, &str, &str); 2] = [
 type Step = fn() -> Result<(), String>;
 
 /// The servers that are installed only for tests with the option `needs=NAME`.
-pub(super) const SERVERS: [(&str, Step); 4] =
-    [("jaeger", jaeger), ("kubernetes", kubernetes), ("mysql", mysql), ("redis", redis)];
+pub(super) const SERVERS: [(&str, Step); 5] =
+    [("jaeger", jaeger), ("java-17", oldest_java), ("kubernetes", kubernetes), ("mysql", mysql), ("redis", redis)];
 
 /// The directory with links to the installed programs. The packages' own `bin` directories are kept off `PATH`, because
 /// they contain other programs that would shadow the system's.
@@ -41,7 +41,7 @@ pub(super) fn environment(tier: Tier) -> Environment {
     ];
     if tier == Tier::Soak {
         paths.extend([("TOPOLOGY_TEST_KUBERNETES", "kubernetes"), ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger")]);
-        paths.push(("TOPOLOGY_TEST_MYSQL", "mysql"));
+        paths.extend([("TOPOLOGY_TEST_MYSQL", "mysql"), ("TOPOLOGY_TEST_OLDEST_JAVA", "java-17/bin")]);
     }
     let paths = paths.into_iter().map(|(name, path)| (name, install_path(path).into()));
     paths.chain([("PYTHONDONTWRITEBYTECODE", OsString::new())]).collect()
@@ -56,7 +56,7 @@ pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
     }
     if tier == Tier::Soak {
         missing.extend((!has_micromamba).then(|| "micromamba".to_owned()));
-        missing.extend((!programs::succeeds("go help get | grep -e -tool")).then(|| "Go 1.24 or later".to_owned()));
+        missing.extend((!programs::succeeds("go version")).then(|| "Go 1.27".to_owned()));
     }
     missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
 }
@@ -175,6 +175,14 @@ fn mysql() -> Result<(), String> {
         return Ok(());
     }
     conda("mysql", &["mysql-server=8.4", "mysql-client=8.4"])
+}
+
+/// Installs the oldest JDK that generated libraries support. It stays off `PATH`.
+fn oldest_java() -> Result<(), String> {
+    if install_path("java-17/bin/javac").exists() {
+        return Ok(());
+    }
+    conda("java-17", &["openjdk=17"])
 }
 
 fn jaeger() -> Result<(), String> {

@@ -23,7 +23,7 @@ const PROGRAMS: [(Tier, &str, &str); 22] = [
         "libssl-dev",
     ),
     (Tier::Extended, "[ -n \"$OPENSSL_DIR\" ] || command -v pkg-config", "pkg-config"),
-    (Tier::Interop, "javac -version", "openjdk-17-jdk-headless"),
+    (Tier::Interop, "javac --release 25 -version", "openjdk-25-jdk-headless"),
     (Tier::Interop, "command -v mvn", "maven"),
     (Tier::Interop, "python3 -c 'import ensurepip'", "python3-venv"),
     (Tier::Interop, "command -v npm", "npm"),

@@ -28,6 +28,9 @@ pub(crate) const WRAPPER: &str = "XTASK_RUSTC_WRAPPER";
 const CRATE_VARIABLES: [&str; 7] =
     ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_CRATE_", "CARGO_BIN_", "CARGO_PRIMARY_", "CARGO_TARGET_TMPDIR", "OUT_DIR"];
 
+/// Prefixes of the options that request output for Cargo. It finds unused dependencies by comparing the warnings of all targets.
+const FOR_CARGO: [&str; 4] = ["--emit=", "--error-format=", "--json=", "--force-warn=unused_crate_dependencies"];
+
 /// The first word in the name of a job that writes metadata.
 const CHECK: &str = "lint";
 
@@ -125,7 +128,7 @@ impl Units {
                 arguments.next();
             } else if let Some(dependency) = as_metadata(argument, &linted, &directory) {
                 command.arg(dependency);
-            } else if !["--emit=", "--error-format=", "--json="].iter().any(|option| argument.starts_with(option)) {
+            } else if !FOR_CARGO.iter().any(|option| argument.starts_with(option)) {
                 command.arg(argument);
             }
         }

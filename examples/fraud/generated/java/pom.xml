@@ -12,20 +12,20 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <avro.version>1.12.2</avro.version>
-    <jackson.version>2.22.1</jackson.version>
-    <jspecify.version>1.0.0</jspecify.version>
-    <junit.version>5.14.4</junit.version>
+    <jackson.version>2.23.1</jackson.version>
+    <jspecify.version>1.0.1</jspecify.version>
+    <junit.version>6.1.3</junit.version>
     <kafka.version>4.4.0</kafka.version>
-    <protobuf.version>4.36.2</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <!-- The classes that protoc generates need at least its version of protobuf-java. -->
     <protoc.version>3.25.8</protoc.version>
-    <slf4j.version>2.0.17</slf4j.version>
-    <compiler-plugin.version>3.14.1</compiler-plugin.version>
-    <dependency-plugin.version>3.8.1</dependency-plugin.version>
-    <jar-plugin.version>3.4.2</jar-plugin.version>
+    <slf4j.version>2.0.20</slf4j.version>
+    <compiler-plugin.version>3.16.0</compiler-plugin.version>
+    <dependency-plugin.version>3.11.0</dependency-plugin.version>
+    <jar-plugin.version>3.5.1</jar-plugin.version>
     <protobuf-plugin.version>3.10.3</protobuf-plugin.version>
-    <resources-plugin.version>3.3.1</resources-plugin.version>
-    <surefire-plugin.version>3.5.4</surefire-plugin.version>
+    <resources-plugin.version>3.5.0</resources-plugin.version>
+    <surefire-plugin.version>3.6.1</surefire-plugin.version>
   </properties>
 
   <dependencies>

@@ -12,6 +12,7 @@
 
   <properties>
     <main.class>fraud.checkout.Main</main.class>
+    <maven.compiler.release>25</maven.compiler.release>
   </properties>
 
   <dependencies>

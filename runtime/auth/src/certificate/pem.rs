@@ -69,7 +69,7 @@ fn check_supported(leaf: &X509, key: &PKey<Private>) -> Result<(), String> {
     let chain = vec![leaf.to_der().unwrap_or_default().into()];
     let key = PrivateKeyDer::Pkcs8(key.private_key_to_pkcs8().unwrap_or_default().into());
     let supported = "RSA with 2048 to 4096 bits, ECDSA with P-256 or P-384, or Ed25519";
-    let checked = CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider());
+    let checked = CertifiedKey::from_der(chain, key, &crate::http::crypto_provider());
     checked.map(drop).map_err(|error| format!("{error}; the key must be {supported}"))
 }
 

@@ -64,7 +64,7 @@ impl<H: EngineTask> Worker<H> {
                 );
             }
             // For a single record, the failed call counts as its first attempt.
-            let mut first = Some(failure).filter(|_| raws.len() == 1);
+            let mut first = (raws.len() == 1).then_some(failure);
             batch = self.new_batch(records);
             for (index, raw) in indexes.iter().zip(&raws) {
                 batch.acks.at(*index);

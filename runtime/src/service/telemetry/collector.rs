@@ -185,5 +185,5 @@ fn tls_config(pem: Option<&[u8]>) -> TlsConfig {
         let native = rustls_native_certs::load_native_certs().certs;
         native.iter().map(|certificate| Certificate::from_der(certificate.as_ref()).to_owned()).collect()
     };
-    TlsConfig::builder().root_certs(RootCerts::Specific(Arc::new(trusted))).build()
+    auth::internal::tls_builder().root_certs(RootCerts::Specific(Arc::new(trusted))).build()
 }

@@ -214,7 +214,7 @@ impl Direct {
         // A record without a time must not overtake the deferred records.
         let bound = match time {
             UNKNOWN => self.deferred.back().map(|(last, _)| last.time),
-            _ => Some(time).filter(|_| is_tombstone || self.skew.needs_time),
+            _ => (is_tombstone || self.skew.needs_time).then_some(time),
         };
         let head = Head { time: bound.unwrap_or(time), offset, kind: HeadKind::Direct };
         if bound.is_some() {

@@ -94,7 +94,7 @@ fn handshake_and_versions(client: &mut RecordingClient) {
     let response = connection.request(2, &token(b"\0alice\0alice-secret"));
     let after = connection.request(3, &versions).map(|response| response.error_code);
     client.record("in order", &(before, response, after));
-    let mut offered = mechanisms.map(|response| response.mechanisms).unwrap_or_default();
+    let mut offered = mechanisms.map_or_default(|response| response.mechanisms);
     offered.sort();
     client.record("offered", &offered);
     let mut connection = client.connect_sasl(1);

@@ -66,7 +66,7 @@ impl Store {
         let (metadata, rest) = rest.split_at(usize::try_from(u32::from_le_bytes(*length)).ok()?);
         let archive = &rest[4..];
         let mut entry: Value = serde_json::from_slice(metadata).ok()?;
-        entry["cksum"] = json!(format!("{:x}", Sha256::digest(archive)));
+        entry["cksum"] = json!(hex::encode(Sha256::digest(archive)));
         for dependency in entry["deps"].as_array_mut()? {
             dependency["req"] = dependency["version_req"].take();
             if dependency["explicit_name_in_toml"].is_string() {
@@ -88,7 +88,7 @@ impl Store {
         let file = std::str::from_utf8(file).ok()?;
         let page = format!("/python/simple/{}/", file.split_once('-')?.0.replace('_', "-"));
         self.add(&format!("{page}{file}"), wheel)?;
-        self.append(page, &format!("<a href=\"{file}#sha256={:x}\">{file}</a>", Sha256::digest(wheel)));
+        self.append(page, &format!("<a href=\"{file}#sha256={}\">{file}</a>", hex::encode(Sha256::digest(wheel))));
         Some(())
     }
 }

@@ -57,7 +57,7 @@ fn compare_document(found: &mut Mismatches, source: &str, shown: &Value, group: 
     let is_right = shown["verdict"].as_str().is_some_and(|status| group.statuses().contains(status));
     found.check(is_right, format!("{place}: verdict"), &shown["verdict"], group.statuses());
     found.time_lag(&place, shown["behind_ms"].as_i64(), group.time_lag(), 0);
-    let partitions = shown["partitions"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let partitions = shown["partitions"].as_array().map_or_default(Vec::as_slice);
     found.equal(format!("{place}: partitions"), &partitions.len(), &group.partitions.len());
     for (shown, partition) in partitions.iter().zip(&group.partitions) {
         compare_partition(found, &format!("{place}: {:?}", partition.id), shown, partition);

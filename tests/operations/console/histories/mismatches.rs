@@ -25,7 +25,6 @@ pub(super) struct Mismatches(Vec<String>);
 
 impl Mismatches {
     /// Repeats a comparison until it finds no difference. After a timeout, adds those of the last attempt.
-    #[expect(clippy::print_stderr, reason = "the runner shows the output of a test that fails")]
     pub(super) fn eventually(&mut self, what: &str, mut comparison: impl FnMut(&mut Self)) {
         let started = Instant::now();
         let deadline = started + if self.0.is_empty() { FIRST_TIMEOUT } else { LATER_TIMEOUT };

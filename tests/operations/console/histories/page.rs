@@ -61,7 +61,7 @@ impl Metrics {
     pub(super) fn get(&self, name: &str, labels: &[(&str, &str)]) -> Value {
         let has_labels = |text: &str| labels.iter().all(|(name, value)| text.contains(&format!("{name}=\"{value}\"")));
         let sample = self.0.get(name).into_iter().flatten().find(|(labels, _)| has_labels(labels));
-        sample.map(|(_, value)| value.clone()).unwrap_or_default()
+        sample.map_or_default(|(_, value)| value.clone())
     }
 }
 
@@ -76,7 +76,7 @@ impl Page {
 
     /// The first status beside the title.
     pub(super) fn badge(&self) -> String {
-        between(&self.0, "<span class=\"badge", "</span>").next().map(text).unwrap_or_default()
+        between(&self.0, "<span class=\"badge", "</span>").next().map_or_default(text)
     }
 
     /// The headline figures by label, without their details.

@@ -100,7 +100,7 @@ impl<'a> Search<'a> {
         };
         vec![
             ("partition", self.partitions.iter().map(i32::to_string).collect::<Vec<_>>().join(",")),
-            ("from", self.from.map(|bound| text(bound, "earliest")).unwrap_or_default()),
+            ("from", self.from.map_or_default(|bound| text(bound, "earliest"))),
             ("to", text(self.to, "")),
             ("isolation", if self.reads_uncommitted { "read_uncommitted" } else { "" }.to_owned()),
             ("limit", self.limit.to_string()),

@@ -27,7 +27,6 @@ enum Operation {
     Scale(usize),
 }
 
-#[expect(clippy::print_stdout, reason = "a failure must show the operations that led to it")]
 pub(crate) fn drawn_operations_keep_the_results_exact() {
     use Operation::{CrashAndUndo, Edit, EditWithEvictions, Evict, Rebuild, Scale};
 

@@ -55,7 +55,7 @@ fn describe_topic_partitions_is_paginated() {
             panic!("wrong response type")
         };
         let result = |topic: &kafka_protocol::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic| {
-            let name = topic.name.as_ref().map(|name| name.to_string()).unwrap_or_default();
+            let name = topic.name.as_ref().map_or_default(|name| name.to_string());
             (name, topic.partitions.iter().map(|partition| partition.partition_index).collect::<Vec<_>>())
         };
         pages.push(response.topics.iter().map(result).collect::<Vec<_>>());

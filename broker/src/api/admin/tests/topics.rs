@@ -157,7 +157,7 @@ fn topics_are_deleted_by_name_and_by_id() {
         panic!("wrong response type");
     };
     let mut result: Vec<(String, i16)> = (response.responses.iter())
-        .map(|one| (one.name.as_ref().map(|name| name.to_string()).unwrap_or_default(), one.error_code))
+        .map(|one| (one.name.as_ref().map_or_default(|name| name.to_string()), one.error_code))
         .collect();
     result.sort();
     let expected = [("by-id", 0), ("by-name", 0), ("nowhere", 3), ("twice", 42)];

@@ -61,7 +61,7 @@ pub(crate) struct Member {
 impl Member {
     pub(crate) fn metadata(&self, protocol: Option<&str>) -> Bytes {
         let found = self.protocols.iter().find(|(name, _)| Some(name.as_str()) == protocol);
-        found.map(|(_, metadata)| metadata.clone()).unwrap_or_default()
+        found.map_or_default(|(_, metadata)| metadata.clone())
     }
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn offset_commit(machine: &mut Machine, cx: &Context, request: &Offse
         transactional: false,
         version: cx.version,
     };
-    let expires = Some(cx.now.saturating_add(request.retention_time_ms)).filter(|_| request.retention_time_ms >= 0);
+    let expires = (request.retention_time_ms >= 0).then_some(cx.now.saturating_add(request.retention_time_ms));
     let mut accepted = Vec::new();
     let checked = access::allowed(machine, cx, &group, Operation::Read);
     let mut topics: Vec<OffsetCommitResponseTopic> = request

@@ -94,7 +94,7 @@ fn write(
     let committer = Committer {
         member: &request.member_id,
         instance: request.group_instance_id.as_deref(),
-        generation: request.generation_id,
+        generation: request.generation_id_or_member_epoch,
         transactional: true,
         version: cx.version,
     };

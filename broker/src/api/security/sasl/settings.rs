@@ -34,8 +34,7 @@ impl SaslSettings {
             enabled.is_none_or(|text| text.split(',').any(|name| name.trim() == mechanism.name()))
         };
         let mechanisms: Vec<Mechanism> = Mechanism::ALL.into_iter().filter(is_enabled).collect();
-        let options =
-            |mechanism| find(Some(mechanism), "sasl.jaas.config").map(|text| jaas::options(text)).unwrap_or_default();
+        let options = |mechanism| find(Some(mechanism), "sasl.jaas.config").map_or_default(|text| jaas::options(text));
         let mut users = users.clone();
         for (key, password) in options(Mechanism::Plain) {
             if let Some(user) = key.strip_prefix("user_") {

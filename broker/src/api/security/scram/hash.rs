@@ -28,7 +28,7 @@ impl Hash {
 
     pub(super) fn hmac(self, key: &[u8], data: &[u8]) -> Vec<u8> {
         fn mac<M: Mac + hmac::digest::KeyInit>(key: &[u8], data: &[u8]) -> Vec<u8> {
-            let mut mac = <M as Mac>::new_from_slice(key).expect("an HMAC takes keys of any length");
+            let mut mac = M::new_from_slice(key).expect("an HMAC takes keys of any length");
             mac.update(data);
             mac.finalize().into_bytes().to_vec()
         }

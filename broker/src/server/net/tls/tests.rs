@@ -15,7 +15,7 @@ use crate::error::TlsError;
 async fn connect(server: &Tls, trusted: &str, client: Option<&(String, String)>) -> std::io::Result<Option<String>> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(trusted.as_bytes()).unwrap()).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = super::provider();
     let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
     let builder = builder.with_root_certificates(roots);
     let config = match client {

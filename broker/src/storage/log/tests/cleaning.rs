@@ -44,9 +44,7 @@ fn all(log: &Log) -> Vec<(i64, String, Option<String>)> {
             let records = read::records(&bytes.slice(at..at + header.size)).unwrap();
             let control = header.is_control();
             let shown = records.into_iter().filter(|_| !control);
-            out.extend(
-                shown.map(|record| (record.offset, record.key.map(text).unwrap_or_default(), record.value.map(text))),
-            );
+            out.extend(shown.map(|record| (record.offset, record.key.map_or_default(text), record.value.map(text))));
             at += header.size;
             from = header.next_offset();
         }

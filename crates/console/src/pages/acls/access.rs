@@ -1,7 +1,7 @@
 //! Who may access one resource, and which ACLs decide that.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::internal::Authorization;
 use topology::internal::access::{Acl, Operation, Pattern, Resource, Right};
 use topology::internal::ir::Topology;

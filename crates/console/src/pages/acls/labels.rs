@@ -1,6 +1,6 @@
 //! Renders the parts of an ACL with the names that `kafka-acls` uses.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::internal::access::{Acl, Operation, Pattern, Resource};
 
 use super::PARAMETERS;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::internal::{Authorization, overrides};
 use topology::internal::access::{Acl, Operation, Resource};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::cost::load::Assumption;
 use topology::cost::{Amount, Brokers, Estimate, Limit, Line, Provider, TopicLoad};
 

@@ -1,6 +1,6 @@
 //! Compares the providers, as stacked bars and as a table.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::cost::{Estimate, Provider};
 
 use super::money;

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::claims::CLAIMS_TOPIC;
 use provision::runs::{Run, RunId, RunState, Runs};
 

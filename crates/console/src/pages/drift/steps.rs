@@ -2,7 +2,7 @@
 //!
 //! Rows are parsed from the output of `topology plan`, so that the console and the CLI use the same words.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::internal::{Desired, Observed};
 use provision::plan::Step;
 use provision::runs::{Fate, Run, RunStep};

@@ -5,7 +5,7 @@
 mod timeline;
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::messages::TopicReport;
 use monitoring::omission::{Omission, OmissionReason};
 use topology::internal::ir::Topology;

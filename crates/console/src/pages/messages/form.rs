@@ -1,6 +1,6 @@
 //! The search form of the message browser, and the fields that it shares with the timeline of a key.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::content::DESERIALIZERS;
 
 use crate::search_query::{self, DESERIALIZER_PARAMETERS, LIMITS, READ_UNCOMMITTED};

@@ -1,6 +1,6 @@
 //! What a search did not read: warnings if matches may be missing, and notes on offsets that hold no readable record.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::omission::{Omission, OmissionReason};
 
 use crate::search_query::READ_UNCOMMITTED;

@@ -1,7 +1,7 @@
 //! The form that produces a record, its preview, and its result.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::messages::{ProducePreview, ProduceRequest};
 use serde::Deserialize;
 

@@ -1,6 +1,6 @@
 //! The status of a scan: its progress, the link that cancels it, and warnings about an incomplete result.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use crate::scans::{ScanStatus, Snapshot};
 use crate::ui::{Tone, View, notice, unavailable, units};

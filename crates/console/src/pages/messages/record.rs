@@ -4,7 +4,7 @@
 
 mod part;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::content::{Content, MAX_UNHASHED_BYTES, bounded_json, hex, visible};
 use monitoring::messages::DETAILS;
 use monitoring::search::TRANSACTION;

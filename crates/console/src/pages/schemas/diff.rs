@@ -1,6 +1,6 @@
 //! Two versions of a subject side by side, with the effect of each change on compatibility.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::SchemaFields;
 use serde_json::Value;
 

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::{SchemaField, SchemaFields};
 
 use crate::ui::{self, Table, Tone, View};
@@ -80,7 +80,7 @@ fn compare<'a>(old: &'a SchemaFields, new: &'a SchemaFields) -> Vec<Change<'a>> 
             let text = |fields: &Fields<'_>| {
                 fields.iter().copied().map(value).filter(|text| !text.is_empty()).collect::<Vec<_>>().join(" | ")
             };
-            let [old, new] = sides.map(|fields| fields.map(text).unwrap_or_default());
+            let [old, new] = sides.map(|fields| fields.map_or_default(text));
             (old != new).then_some((name, old, new))
         });
         let properties: Vec<_> = properties.collect();

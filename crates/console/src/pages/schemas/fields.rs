@@ -1,6 +1,6 @@
 //! The fields of one version of a subject, as a table.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::{SchemaField, SchemaFields};
 
 use crate::ui::{self, Table, Tone, View, units};

@@ -1,7 +1,7 @@
 //! The header of a subject's page, with its tabs and version selector, and the Source tab.
 
 use axum::response::Html;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use topology::internal::ir::Topology;
 
 use super::topics_by_subject;
@@ -40,7 +40,7 @@ impl Tab {
 
     fn url(self, view: &View, version: Option<u32>) -> String {
         let (tab, parameter) = (self.title().to_lowercase(), if self == Self::Diff { "new" } else { "version" });
-        let version = version.map(|version| format!("&{parameter}={version}")).unwrap_or_default();
+        let version = version.map_or_default(|version| format!("&{parameter}={version}"));
         format!("{}?tab={tab}{version}", view.path)
     }
 }

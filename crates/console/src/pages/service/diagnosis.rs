@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use launch::state::Phase;
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::lag::Quantity;
 
 use super::output::{Log, is_error};
@@ -89,7 +89,7 @@ fn availability(snapshot: &Snapshot<'_>) -> Vec<String> {
     let down =
         records.filter(|record| !matches!(record.phase, Phase::Ready | Phase::Unready) && !record.has_finished());
     let mut findings = abridged(down.map(|record| {
-        let exit = record.last_exit.as_ref().map(|exit| format!(" Last exit: {exit}.")).unwrap_or_default();
+        let exit = record.last_exit.as_ref().map_or_default(|exit| format!(" Last exit: {exit}."));
         format!("The process {} is {}.{exit}", record.name, record.phase)
     }));
     if snapshot.group.is_some_and(|group| group.members == 0 && group.problem.is_none()) {
@@ -111,7 +111,7 @@ fn errors(snapshot: &Snapshot<'_>) -> Vec<String> {
     let mut findings = Vec::new();
     if let Some(rate) = summary.error_rate.and_then(rate) {
         let last = snapshot.instances.iter().find_map(|instance| instance.report.as_ref().ok()?.last_error.as_ref());
-        let last = last.map(|error| format!(" Last error: {}", json::clipped(error))).unwrap_or_default();
+        let last = last.map_or_default(|error| format!(" Last error: {}", json::clipped(error)));
         findings.push(format!("Attempts failed at {rate} in the last minute.{last}"));
     }
     findings.extend(of(Counter::DeadLettered).map(|rate| format!("Records were dead-lettered at {rate}.")));

@@ -2,7 +2,7 @@
 //!
 //! Topics are not drawn as nodes, so that the stages fit the page: a source or a sink names its topic and links to it.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html as Markup, html};
 use topology::internal::graph::{self, Edge, EdgeKind, Group, Health, NodeKind, Overlay};
 use topology::internal::ir::{Processor, Stage, StageId};
 
@@ -46,7 +46,7 @@ pub(super) fn diagram(snapshot: &Snapshot<'_>) -> Markup {
         }
     }
     graph.groups = vec![Group { id: "flow", title: None, nodes }];
-    ui::card("Flow", PreEscaped(graph.diagram(&overlay)))
+    ui::card("Flow", Markup::from_already_escaped(graph.diagram(&overlay)))
 }
 
 /// The operation of a stage, followed by its state size, its topic or its combined input rate.

@@ -1,6 +1,6 @@
 //! The events of one entity of an aggregate, each with the state after it.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::{EntityEvent, EntityHistory};
 use serde_json::Value;
 

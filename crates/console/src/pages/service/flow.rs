@@ -1,6 +1,6 @@
 //! The stages of a processor: as a table and in charts.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::{Snapshot, Tab};
 use crate::scrape::StageSummary;

@@ -1,6 +1,6 @@
 //! The instances of a service, and the partitions that each of them owns.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use provision::observed::PartitionLag;
 
 use super::Snapshot;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use schema::internal::CollectMap as _;
 
 use super::Snapshot;
@@ -63,7 +63,7 @@ fn table(view: &View, rows: Vec<Row<'_>>, rates: Option<&Counts>) -> Markup {
         .text("Labels", |row| html! { (labels(row)) })
         .number("Value", |row| html! { (value(row)) })
         .sorted_by(|row| row.sample.value)
-        .number("Rate", |row| html! { (rate(row).map(units::rate).unwrap_or_default()) })
+        .number("Rate", |row| html! { (rate(row).map_or_default(units::rate)) })
         .sorted_by(rate)
         .render(view, rows)
 }

@@ -1,6 +1,6 @@
 //! The logs of a service's instances.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::Snapshot;
 use crate::ui::{self, View, json, units};

@@ -1,6 +1,6 @@
 //! The first tab of a service: its diagnosis, its headline figures and its charts.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 
 use super::diagnosis::diagnosis;
 use super::diagram::diagram;
@@ -53,7 +53,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
         snapshot.reachable().next().and(snapshot.figure(Some(summary.totals.sum(counter, |_| true)), units::number))
     };
     let since_start =
-        |counter, what: &str| total(counter).map(|count| format!("{count} {what} since start")).unwrap_or_default();
+        |counter, what: &str| total(counter).map_or_default(|count| format!("{count} {what} since start"));
     let ready = Tile::optional("Instances ready", snapshot.readiness())
         .tone(warning(snapshot.ready_count().is_some_and(|(ready, all)| ready < all)))
         .link(Tab::Instances.href(name));
@@ -64,7 +64,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
     }
     let lag = if let Some(group) = snapshot.service.group() {
         Tile::optional("Lag", snapshot.lag().map(units::measured))
-            .detail(snapshot.time_lag().map(|time| format!("time lag {time}")).unwrap_or_default())
+            .detail(snapshot.time_lag().map_or_default(|time| format!("time lag {time}")))
             .tone(warning(snapshot.verdict().needs_attention()))
             .link(ui::path("/groups", group.as_str()))
     } else {
@@ -74,7 +74,7 @@ fn tiles(snapshot: &Snapshot<'_>) -> Vec<Tile> {
     let output = snapshot.figure(summary.output_rate, units::rate).map(|rate| format!("output {rate}"));
     let median = summary.latency_p50_seconds.map(|median| format!("median {}", units::latency(median)));
     let mut tiles = vec![
-        ready.detail(snapshot.group.map(|group| units::plural(group.members, "group member")).unwrap_or_default()),
+        ready.detail(snapshot.group.map_or_default(|group| units::plural(group.members, "group member"))),
         rate("Input", summary.input_rate).detail(output.unwrap_or_else(|| "in the last minute".to_owned())),
         lag,
         errors.detail(since_start(Counter::Failed, "failed")),

@@ -2,7 +2,7 @@
 
 use launch::state::Phase;
 use launch::status::ProcessStatus;
-use maud::Markup;
+use maud::Html as Markup;
 use provision::GroupStatus;
 use provision::lag::Quantity;
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use serde_json::Value;
 
 use super::{Fetched, Snapshot, Tab};

@@ -126,7 +126,7 @@ impl<'a> Object<'a> {
 
     /// A `kubectl` command in this object's namespace.
     pub(super) fn kubectl(&self, arguments: &str) -> String {
-        let namespace = self.namespace.map(|namespace| format!(" -n {namespace}")).unwrap_or_default();
+        let namespace = self.namespace.map_or_default(|namespace| format!(" -n {namespace}"));
         format!("kubectl {arguments}{namespace}")
     }
 

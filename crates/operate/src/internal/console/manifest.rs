@@ -55,7 +55,7 @@ impl Loaded {
     /// The resources that the manifest declares; none without a manifest.
     pub(super) fn desired(&self) -> Desired {
         let declared = self.context.manifest().zip(self.environment.as_ref());
-        declared.map(|(topology, environment)| Desired::for_environment(topology, environment)).unwrap_or_default()
+        declared.map_or_default(|(topology, environment)| Desired::for_environment(topology, environment))
     }
 }
 

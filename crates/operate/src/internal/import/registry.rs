@@ -15,7 +15,7 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
     let Some(endpoint) = &connection.registry else { return Ok(catalog) };
     let client = Client::of(endpoint, connection)?;
-    let home = url_context(&endpoint.url).map(|context| format!(":{context}:")).unwrap_or_default();
+    let home = url_context(&endpoint.url).map_or_default(|context| format!(":{context}:"));
     let subjects = provision::internal::subjects(&client).map_err(|it| client.error("list its contents", it))?;
     // A principal that may read subjects may still lack access to the global settings.
     catalog.level = client.config(Scope::Global).ok().flatten().and_then(|config| config.compatibility);
@@ -29,7 +29,7 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
         catalog.subjects.insert(name, subject);
     }
     for (alias, target) in aliases {
-        let versions = catalog.subjects.get(&target).map(|target| target.versions.clone()).unwrap_or_default();
+        let versions = catalog.subjects.get(&target).map_or_default(|target| target.versions.clone());
         catalog.subjects.entry(alias).or_default().versions = versions;
     }
     Ok(catalog)
@@ -38,7 +38,7 @@ pub fn catalog(connection: &Connection) -> Result<Catalog, Error> {
 /// All versions of some subjects, and of those that they reference. Each subject comes with whether it is required; any
 /// other is omitted if the principal may not read it.
 pub fn partial_catalog(client: &Client, mut pending: Vec<(String, bool)>) -> Result<Catalog, Error> {
-    let home = url_context(client.url()).map(|context| format!(":{context}:")).unwrap_or_default();
+    let home = url_context(client.url()).map_or_default(|context| format!(":{context}:"));
     let mut catalog = Catalog::default();
     // Required subjects are read first, so that their references are required too.
     pending.sort_by_key(|(_, is_required)| *is_required);

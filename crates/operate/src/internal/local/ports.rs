@@ -10,7 +10,7 @@ use crate::internal::local::{REGISTRY, cluster, embedded};
 pub fn requests(environment: &Environment, instances: &[Instance]) -> Result<Vec<PortRequest>, launch::Error> {
     let mut requests = match &environment.cluster {
         Cluster::Embedded(cluster) => embedded::port_requests(cluster),
-        _ => cluster::spec(environment)?.map(|spec| spec.port_requests()).unwrap_or_default(),
+        _ => cluster::spec(environment)?.map_or_default(|spec| spec.port_requests()),
     };
     if matches!(environment.registry, Registry::Local) {
         requests.push(PortRequest::preferred(REGISTRY, REGISTRY_PORT));

@@ -290,7 +290,7 @@ fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessS
             Ok(ProcessSpec { args, env, cwd: Some(root.to_path_buf()), ..new(program) })
         }
         Program::Command(command) => {
-            let env = shared.packages.get(&instance.service).map(commands::activation).unwrap_or_default();
+            let env = shared.packages.get(&instance.service).map_or_default(commands::activation);
             let program = commands::program(root, command, env.get("PATH").map(String::as_str))
                 .ok_or_else(|| commands::not_installed(&instance.service, command))?;
             Ok(ProcessSpec {

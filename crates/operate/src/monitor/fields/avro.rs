@@ -69,7 +69,7 @@ impl Walk<'_> {
     /// The documentation of a named type, or of the items of an array.
     fn doc(&self, of: &Type) -> String {
         match of {
-            Type::Named(id) => self.types.get(*id).doc.as_ref().map(ToString::to_string).unwrap_or_default(),
+            Type::Named(id) => self.types.get(*id).doc.as_ref().map_or_default(ToString::to_string),
             Type::Array(items) => self.doc(items),
             _ => String::new(),
         }

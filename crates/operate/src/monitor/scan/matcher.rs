@@ -38,7 +38,7 @@ impl Matcher {
 
     /// An empty tally for the records of one topic.
     pub(in crate::operations::monitor) fn tally(&self) -> Tally {
-        self.filter.as_ref().map(RecordFilter::tally).unwrap_or_default()
+        self.filter.as_ref().map_or_default(RecordFilter::tally)
     }
 
     pub(in crate::operations::monitor) fn test(

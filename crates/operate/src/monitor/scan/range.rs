@@ -82,7 +82,7 @@ impl ScanRange {
 
     /// The cursor for these offsets. It includes the times, because a start such as `10m` would move between pages.
     pub(super) fn cursor(&self, ranges: impl Iterator<Item = (i32, Range<i64>)>) -> String {
-        let text = |time: Option<i64>| time.map(|time| time.to_string()).unwrap_or_default();
+        let text = |time: Option<i64>| time.map_or_default(|time| time.to_string());
         let times = format!("t.{}.{}", text(self.times.from), text(self.times.to));
         let ranges = ranges.map(|(partition, offsets)| ScanRequest::cursor_of(partition, offsets));
         ranges.chain((self.times != TimeRange::default()).then_some(times)).collect::<Vec<_>>().join("_")

@@ -43,7 +43,7 @@ pub(super) async fn conflicts(
     let (mut used, mut others): (Vec<String>, Vec<String>) =
         changelogs.partition(|topic| latest.is_some() && is_declared(topic));
     others.retain(|topic| topic.starts_with(topology.prefix()));
-    let mut records = latest.map(sampled).unwrap_or_default();
+    let mut records = latest.map_or_default(sampled);
     used.retain(|topic| !records.contains_key(topic));
     let LastFlows { records: searched, mut unread } = flow_records::last(&cluster, used).await;
     records.extend(searched);

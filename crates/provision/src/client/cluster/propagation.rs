@@ -93,8 +93,7 @@ impl Cluster {
         };
         let names: Vec<&str> = topics.keys().map(String::as_str).collect();
         for names in names.chunks(TOPICS_PER_REQUEST) {
-            let known =
-                broker::metadata(&connection, names.to_vec()).await.map(|response| response.topics).unwrap_or_default();
+            let known = broker::metadata(&connection, names.to_vec()).await.map_or_default(|response| response.topics);
             let known: BTreeMap<&str, &MetadataTopicResponse> =
                 known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect_map();
             for name in names {

@@ -106,7 +106,7 @@ impl Connection {
     /// The certificates and the token source for a registry.
     pub fn registry_credentials(&self, endpoint: &RegistryEndpoint) -> Credentials {
         let own = self.passwords.connection.registry.as_ref().filter(|(url, _)| *url == endpoint.url);
-        own.map(|(_, credentials)| credentials.clone()).unwrap_or_default().or_ca_file(self.ca_file())
+        own.map_or_default(|(_, credentials)| credentials.clone()).or_ca_file(self.ca_file())
     }
 
     /// The PEM file of CA certificates for the brokers.

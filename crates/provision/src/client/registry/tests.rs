@@ -43,7 +43,7 @@ fn read_request(stream: &TcpStream) -> String {
         |name: &str| head.iter().find_map(|line| line.to_lowercase().starts_with(name).then(|| &line[name.len()..]));
     let mut body = vec![0; header("content-length: ").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body).unwrap();
-    let authorization = header("authorization: ").map(|value| format!(" [{value}]")).unwrap_or_default();
+    let authorization = header("authorization: ").map_or_default(|value| format!(" [{value}]"));
     let request = head[0].trim_end_matches(" HTTP/1.1");
     format!("{request}{authorization} {}", String::from_utf8(body).unwrap()).trim_end().to_owned()
 }

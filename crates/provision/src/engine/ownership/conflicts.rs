@@ -83,7 +83,7 @@ impl Ownership<'_> {
 }
 
 fn owned_by_other(claimed: &Claimed, manifest: &str, external: Option<&str>) -> Problem {
-    let external = external.map(|how| format!("{how} to only use it, ")).unwrap_or_default();
+    let external = external.map_or_default(|how| format!("{how} to only use it, "));
     Problem {
         about: about(claimed),
         what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),

@@ -25,15 +25,15 @@ impl Ownership<'_> {
         let ours = self.own_record(&claimed);
         let new = || Claim {
             manifest: self.claimant.manifest.clone(),
-            needed_by: ours.map(|claim| claim.needed_by.clone()).unwrap_or_default(),
-            protected_by: ours.map(|claim| claim.protected_by.clone()).unwrap_or_default(),
+            needed_by: ours.map_or_default(|claim| claim.needed_by.clone()),
+            protected_by: ours.map_or_default(|claim| claim.protected_by.clone()),
             origin: self.lineage.current.clone(),
             ..Claim::default()
         };
         if let Change::HandOver(change) = &step.change {
             let after = change.after.as_ref().map(|manifest| {
                 let others = before.iter().flat_map(|claim| &claim.needed_by).filter(|other| *other != manifest);
-                let mut protected_by = before.map(|claim| claim.protected_by.clone()).unwrap_or_default();
+                let mut protected_by = before.map_or_default(|claim| claim.protected_by.clone());
                 let is_protected = protected_by.remove(manifest);
                 let claim =
                     Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), protected_by, ..new() };

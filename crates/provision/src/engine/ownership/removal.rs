@@ -118,7 +118,7 @@ impl Ownership<'_> {
     /// The removed DENY ACLs, and the ACLs of principals that the manifest no longer names. The ACL diff has the rest.
     fn removed_acls(&self) -> impl Iterator<Item = &Acl> {
         let seen = self.existing_acls();
-        let named = self.desired.access.as_ref().map(DesiredAccess::principals).unwrap_or_default();
+        let named = self.desired.access.as_ref().map_or_default(DesiredAccess::principals);
         let removed = self.claims.log.removed(self.desired);
         let rights =
             removed.filter_map(|(claimed, _)| if let Claimed::Right(acl) = claimed { Some(acl) } else { None });

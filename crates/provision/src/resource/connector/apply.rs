@@ -125,7 +125,7 @@ impl Write {
             return Err(refused(format!("the step is for the Connect cluster at {other}")));
         }
         let raw = self.change.after.as_ref().map(|after| self.values.raw_config(after)).transpose().map_err(refused)?;
-        let mut added = self.change.after.as_ref().map(defaults::of).unwrap_or_default();
+        let mut added = self.change.after.as_ref().map_or_default(defaults::of);
         let mut retries = self.client.retries();
         loop {
             let current = self.client.info(&name).map_err(|error| self.failure(&error))?.map(|info| info.config);

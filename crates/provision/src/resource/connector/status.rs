@@ -98,7 +98,7 @@ impl ConnectorStatus {
     pub fn failure(&self) -> Option<String> {
         let failed = self.instances().find(|instance| instance.state == ConnectorState::Failed)?;
         let subject = failed.id.map_or_else(|| "the connector".to_owned(), |id| format!("task {id}"));
-        let cause = failed.cause().map(|cause| format!(": {cause}")).unwrap_or_default();
+        let cause = failed.cause().map_or_default(|cause| format!(": {cause}"));
         Some(format!("{subject} has failed{cause}"))
     }
 }

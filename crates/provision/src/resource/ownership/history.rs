@@ -77,7 +77,7 @@ impl AppliedHistories {
     /// The history of a manifest in its environment. It is empty if the record is missing, damaged or of another format.
     pub(crate) fn of(&self, desired: &Desired) -> AppliedHistory {
         let value = key(desired).and_then(|key| serde_json::from_slice::<Value>(self.0.get(&key)?).ok());
-        value.filter(|value| value.history_format == HISTORY_FORMAT).map(|value| value.history).unwrap_or_default()
+        value.filter(|value| value.history_format == HISTORY_FORMAT).map_or_default(|value| value.history)
     }
 
     /// The same history, for a plan to update; `None` if the plan has no environment.

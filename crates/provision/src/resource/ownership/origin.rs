@@ -20,8 +20,7 @@ pub struct Origin {
 impl Origin {
     /// The origin of a location, such as a host and a directory. The cluster stores only a hash of it.
     pub fn at(location: &str) -> Self {
-        let hash = Sha256::digest(location);
-        let id = hash[..8].iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"));
+        let id = hex::encode(&Sha256::digest(location)[..8]);
         Self { id, alias: None, destroyed: None }
     }
 

@@ -36,7 +36,7 @@ impl WantedDigests {
         let Some(Key::WantedFlow(group)) = own.and_then(|key| serde_json::from_slice(key).ok()) else { return false };
         self.0.remove(&group);
         // A value that cannot be read differs from every flow.
-        let digest = |value| serde_json::from_slice(value).map(|value: Value| value.digest).unwrap_or_default();
+        let digest = |value| serde_json::from_slice(value).map_or_default(|value: Value| value.digest);
         self.0.extend(value.map(|value| (group, digest(value))));
         true
     }

@@ -35,7 +35,7 @@ pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
 /// The current limits of a quota entity; empty if quotas were not read.
 pub(super) fn limits_of(clients: &Clients, observed: &Observed) -> Limits {
     let seen = observed.clients.quotas.available().into_iter().flatten().find(|seen| seen.clients == *clients);
-    seen.map(|seen| seen.limits.clone()).unwrap_or_default()
+    seen.map_or_default(|seen| seen.limits.clone())
 }
 
 fn changes(before: Limits, after: &Limits) -> BTreeMap<Usage, LimitChange> {

@@ -143,8 +143,8 @@ fn placed(topic: &TopicInfo, running: &HashMap<TopicPartition, PartitionReassign
         let running = running.get(&TopicPartition::new(topic.name.clone(), known.partition));
         PlacedPartition {
             replicas: running.map_or_else(|| known.replicas.clone(), target),
-            adding: running.map(|running| running.adding_replicas.clone()).unwrap_or_default(),
-            removing: running.map(|running| running.removing_replicas.clone()).unwrap_or_default(),
+            adding: running.map_or_default(|running| running.adding_replicas.clone()),
+            removing: running.map_or_default(|running| running.removing_replicas.clone()),
             leader: Some(known.leader).filter(|leader| *leader >= 0),
             in_sync: known.isr.clone(),
             bytes: None,

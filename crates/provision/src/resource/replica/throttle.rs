@@ -48,7 +48,7 @@ impl<'c> Throttler<'c> {
         let (topics, recorded) = (self.topics(&names).await?, self.recorded().await?);
         let (mut new, mut lists) = (Throttles::default(), BTreeMap::new());
         for change in changes {
-            let mut list = topics.get(&change.topic).map(|topic| throttled_replicas(&topic.config)).unwrap_or_default();
+            let mut list = topics.get(&change.topic).map_or_default(|topic| throttled_replicas(&topic.config));
             let mut added = replicas_to_throttle(change);
             for (added, list) in added.iter_mut().zip(&mut list) {
                 added.retain(|replica| !list.contains("*") && !list.contains(replica));

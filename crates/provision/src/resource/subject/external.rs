@@ -111,7 +111,7 @@ fn unusable(
     let why = subject.needs_id.as_ref().filter(|_| seen.declared_version.is_none() && !desired.keeps_versions(name))?;
     let why = format!("{why} That needs the id of exactly this schema, which only the owner registers.");
     let help = "replace the file with `topology schema pull --force`, or have the owner register this one";
-    let version = name.pin().map(|version| format!(" of version {version}")).unwrap_or_default();
+    let version = name.pin().map_or_default(|version| format!(" of version {version}"));
     Some(problem(name, &format!("does not have the declared schema{version}"), &why, help))
 }
 

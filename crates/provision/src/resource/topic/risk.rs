@@ -33,7 +33,7 @@ pub(crate) fn added_partitions() -> Vec<Risk> {
 impl<'a> Assessor<'a> {
     pub(crate) fn config_change(&self, change: &AlterConfig) -> Vec<Risk> {
         let topic = self.observed.topics.get(change.topic.as_str());
-        topic.map(|topic| ConfigTransition { topic, changed: &change.config }.risks()).unwrap_or_default()
+        topic.map_or_default(|topic| ConfigTransition { topic, changed: &change.config }.risks())
     }
 
     pub(crate) fn copy(&self, change: &CopyRecords) -> Vec<Risk> {
@@ -48,7 +48,7 @@ impl<'a> Assessor<'a> {
 
     pub(crate) fn deletion(&self, topic: &str) -> Vec<Risk> {
         let seen = self.uses.get(topic).cloned().unwrap_or_default();
-        let text = seen.loss().map(|loss| format!("The topic is deleted permanently: {loss}.")).unwrap_or_default();
+        let text = seen.loss().map_or_default(|loss| format!("The topic is deleted permanently: {loss}."));
         let mut risks = vec![Risk::data_loss(TOPIC_DELETED.into(), Scope::Topic, text)];
         let groups = seen.readers.iter().map(|reader| format!("group `{}` has read it", reader.group));
         risks.extend(groups.map(|cause| Risk::data_loss(cause, Scope::Topic, "")));

@@ -89,7 +89,7 @@ impl Cluster {
             };
             let committed_offsets = committed_offsets.unwrap_or_default();
             let description = described.remove(name).map(if_supported).transpose()?.flatten();
-            let mut members = description.as_ref().map(members_by_topic).unwrap_or_default();
+            let mut members = description.as_ref().map_or_default(members_by_topic);
             if members.is_empty() && is_alive(&group) {
                 // The group is about to rebalance, or its protocol does not expose assignments.
                 members = committed_offsets.iter().map(|topic| (topic.clone(), 1)).collect_map();

@@ -76,8 +76,7 @@ impl Engine {
             let failing_entry = earlier.iter().find(|entry| entry.version.get() == newest.version);
             messages.push(format!("{{oldSchemaVersion: {}}}", newest.version));
             let text: String = failing_entry
-                .map(|entry| entry.content.text().chars().take(MAX_QUOTED_SCHEMA_CHARS).collect())
-                .unwrap_or_default();
+                .map_or_default(|entry| entry.content.text().chars().take(MAX_QUOTED_SCHEMA_CHARS).collect());
             messages.push(format!("{{oldSchema: '{text}'}}"));
         }
         if messages.is_empty() {
@@ -180,9 +179,7 @@ fn reserved_field_violations(candidate: &Candidate, previous: Option<&Entry>, co
 fn top_level_fields(document: &Document) -> BTreeSet<String> {
     if let Document::Protobuf(document) = document {
         let message = document.file().messages().next();
-        return message
-            .map(|message| message.fields().map(|field| field.name().to_owned()).collect())
-            .unwrap_or_default();
+        return message.map_or_default(|message| message.fields().map(|field| field.name().to_owned()).collect());
     }
     let root: serde_json::Value = serde_json::from_str(&document.canonical()).unwrap_or_default();
     match document.format() {

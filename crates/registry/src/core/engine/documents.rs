@@ -126,6 +126,6 @@ fn describe_finding(source: &Source, finding: &Finding) -> String {
     let before = text.get(..offset).unwrap_or(text);
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
-    let help = finding.help.as_ref().map(|help| format!(" ({help})")).unwrap_or_default();
+    let help = finding.help.as_ref().map_or_default(|help| format!(" ({help})"));
     format!("{location}line {line}, column {column}: {}{help}", finding.message)
 }

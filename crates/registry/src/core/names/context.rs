@@ -37,7 +37,7 @@ impl Context {
 
     /// The prefix of this context's subjects: `:.name:`, or the empty string for the default context.
     pub(crate) fn qualifier(&self) -> String {
-        self.0.as_ref().map(|name| format!(":{name}:")).unwrap_or_default()
+        self.0.as_ref().map_or_default(|name| format!(":{name}:"))
     }
 
     /// Validates a context name, which starts with a dot and has no colons or control characters.

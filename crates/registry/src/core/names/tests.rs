@@ -73,7 +73,7 @@ fn scopes_form_an_inheritance_chain() {
 fn a_prefix_selects_one_context_or_all() {
     let read = |text: &str| {
         let SubjectPrefix { context, name } = SubjectPrefix::parse(text);
-        (context.map(|context| context.to_string()).unwrap_or_default(), name)
+        (context.map_or_default(|context| context.to_string()), name)
     };
     let cases =
         [(":*:", "", ""), (":*:a", "", "a"), ("", ".", ""), (":.:a", ".", "a"), (":.x:", ".x", ""), ("a", ".", "a")];

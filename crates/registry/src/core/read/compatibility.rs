@@ -54,7 +54,7 @@ pub(crate) fn check(
     };
     let found = engine.incompatibility(state, &target, &candidate, &against, &config)?;
     let is_compatible = found.is_none();
-    let messages = verbose.then(|| found.map(|found| found.messages).unwrap_or_default());
+    let messages = verbose.then(|| found.map_or_default(|found| found.messages));
     Ok(CompatibilityResponse { is_compatible, messages })
 }
 

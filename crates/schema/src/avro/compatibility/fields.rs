@@ -58,7 +58,7 @@ impl FieldIndex {
 
 impl FieldSpans {
     fn of(field: &Field, json: &Json) -> Self {
-        let span = |key: &str| json.get(key).map(|json| json.span).unwrap_or_default();
+        let span = |key: &str| json.get(key).map_or_default(|json| json.span);
         let is_plain = field.aliases.is_empty() && has_no_named_type(&field.schema);
         Self { name: span("name"), schema: span("type"), default: span("default"), is_plain }
     }

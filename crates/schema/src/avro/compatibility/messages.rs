@@ -298,7 +298,7 @@ impl Context<'_, '_> {
 }
 
 fn name_of(node: Node<'_>) -> String {
-    node.named().map(|named| named.name.to_string()).unwrap_or_default()
+    node.named().map_or_default(|named| named.name.to_string())
 }
 
 /// A snippet that gives the field a default. For a primitive type, the snippet is a complete nullable field.

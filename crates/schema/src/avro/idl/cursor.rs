@@ -117,7 +117,7 @@ impl<'t> Cursor<'t> {
             _ => format!("`{}`", shortened(self.next.text)),
         };
         let finding = self.syntax_error(self.next.span, format!("not Avro IDL: expected {what}, found {found}"));
-        let suggestion = Some(self.next.text).filter(|_| self.next.kind == Kind::Word);
+        let suggestion = (self.next.kind == Kind::Word).then_some(self.next.text);
         let suggestion = suggestion.and_then(|word| nearest(word, words.iter().copied()));
         Box::new(match suggestion {
             Some(suggestion) => finding.help(format!("did you mean `{suggestion}`?")),

@@ -39,8 +39,7 @@ impl Printer<'_> {
 
     /// Groups values into their source statements, each with its position. A value without a position gets its own.
     fn statements(&self, at: &[i32], values: &[String]) -> Vec<(Position, String)> {
-        let positions =
-            self.info.filter(|_| !self.normalized).map(|info| StatementPositions::new(info, at)).unwrap_or_default();
+        let positions = self.info.filter(|_| !self.normalized).map_or_default(|info| StatementPositions::new(info, at));
         let mut statements: Vec<(Position, String)> = Vec::new();
         for (index, value) in values.iter().enumerate() {
             let position = positions.statement_of(index).unwrap_or_default();

@@ -211,9 +211,8 @@ impl<'a, 't> Lineage<'a, 't> {
         let mut results = BTreeSet::new();
         for (field, outcome) in aggregate.results.iter() {
             let Some(parts) = chosen(outcome) else { continue };
-            let parts =
-                digest(parts.into_iter().map(|part| part.map(|part| self.expression(id, part)).unwrap_or_default()));
-            let name = field.map(|field| identifier(&field.value)).unwrap_or_default();
+            let parts = digest(parts.into_iter().map(|part| part.map_or_default(|part| self.expression(id, part))));
+            let name = field.map_or_default(|field| identifier(&field.value));
             results.insert(digest([self.renamed(&name), function_name(outcome), &parts]));
         }
         (!results.is_empty()).then(|| digest(results))

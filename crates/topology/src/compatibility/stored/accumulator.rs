@@ -79,7 +79,7 @@ impl Topology {
             (Some(value), ..) => format!("{:x}", self.avro.fingerprint(value)),
             (None, Payload::Schema(schema), Some(field)) => {
                 let rust_type = record::aggregated_type(&self[schema], &self.avro, field);
-                rust_type.map(|rust_type| format!("{rust_type:?}")).unwrap_or_default()
+                rust_type.map_or_default(|rust_type| format!("{rust_type:?}"))
             }
             (None, Payload::Schema(schema), None) => self.record_name(schema).unwrap_or_default(),
             (None, ..) => into.primitive_name().unwrap_or_default().to_owned(),

@@ -33,7 +33,7 @@ impl Application<'_> {
     /// The protocols of the servers that offer a channel. Without servers, the protocols in the bindings of the channel
     /// and its operations.
     fn protocols(&self, key: &str, channel: &Node) -> Vec<String> {
-        let named = channel.get("servers").cloned().map(Node::into_items).unwrap_or_default();
+        let named = channel.get("servers").cloned().map_or_default(Node::into_items);
         let servers: Vec<Node> = if named.is_empty() {
             entries(self.root.get("servers")).map(|(_, server)| server.clone()).collect()
         } else {

@@ -48,7 +48,7 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
         let parts = ["module", "type", "name"].into_iter().filter_map(|key| resource[key].as_str());
         let address = parts.collect::<Vec<_>>().join(".");
         for instance in items(&resource["instances"]).filter(|instance| instance["deposed"].is_null()) {
-            let key = instance.get("index_key").map(|key| format!("[{key}]")).unwrap_or_default();
+            let key = instance.get("index_key").map_or_default(|key| format!("[{key}]"));
             take(resource, &format!("{address}{key}"), &instance["attributes"]);
         }
     }

@@ -97,7 +97,7 @@ fn crossings(slots: &[Slot], rows: &Rows) -> usize {
                 all += 1;
                 while at < ends.len() {
                     ends[at] += 1;
-                    at += at & at.wrapping_neg();
+                    at += at.isolate_lowest_one();
                 }
             }
         }

@@ -71,7 +71,7 @@ impl Resources {
         for (id, service) in topology.services() {
             ids.insert(&service.name, id);
             let topics = topology.internal_topics(service).into_iter().map(|it| (Resource::Topic, it.name.to_string()));
-            let failures = service.reading().map(Reading::failure_names).unwrap_or_default();
+            let failures = service.reading().map_or_default(Reading::failure_names);
             let dead_letters = failures.iter().filter(|(_, role)| *role == FailureRole::DeadLetters);
             let has_outbox = matches!(&service.kind, ServiceKind::Producer(it) if it.outbox.is_some());
             let groups = (service.group().map(ToString::to_string).into_iter())

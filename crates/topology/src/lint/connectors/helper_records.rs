@@ -51,7 +51,7 @@ pub(super) struct HelperFailure {
 }
 
 pub(super) fn failure(topology: &Topology, source: &Connector, implied: &SourceTopic) -> Option<HelperFailure> {
-    let records = Some(&implied.records).filter(|_| implied.role.is_helper())?;
+    let records = implied.role.is_helper().then_some(&implied.records)?;
     let converter =
         [Side::Key, Side::Value].into_iter().filter(|side| records.shape(*side) != ConnectShape::Unknown).find_map(
             |side| converters::known_class(topology, source, side).filter(|name| converters::takes_one_type(name)),
@@ -74,7 +74,7 @@ pub(super) fn failure(topology: &Topology, source: &Connector, implied: &SourceT
 /// The keys that limit transformations to the topics of tables.
 fn predicate(source: &Connector, aliases: &[String]) -> String {
     let prefix = source.setting("topic.prefix").unwrap_or_default();
-    let others = source.setting("predicates").map(|others| format!("{others},")).unwrap_or_default();
+    let others = source.setting("predicates").map_or_default(|others| format!("{others},"));
     let uses: Vec<String> = aliases.iter().map(|alias| format!("`transforms.{alias}.predicate: rows`")).collect();
     format!(
         "transform only rows, before any router: set {}, `predicates: {others}rows`, \

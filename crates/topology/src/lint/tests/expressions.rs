@@ -34,7 +34,7 @@ fn filters(expressions: &[&str]) -> String {
             for label in &finding.labels {
                 let _ = writeln!(out, "    `{}` {}", loaded.sources.slice(label.location), label.text);
             }
-            let fix = finding.fix.as_ref().map(|fix| format!(" (fix: `{}`)", fix.replacement)).unwrap_or_default();
+            let fix = finding.fix.as_ref().map_or_default(|fix| format!(" (fix: `{}`)", fix.replacement));
             let _ = writeln!(out, "    = {}{fix}", finding.help.as_deref().unwrap_or("-"));
         }
     }

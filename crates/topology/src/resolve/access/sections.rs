@@ -147,7 +147,7 @@ impl<'t> Reader<'_, '_, 't> {
         read: impl Fn(&Field<'t>, &mut Findings) -> Option<T>,
     ) -> Vec<Entry<'t, T>> {
         let entries = items.iter().filter_map(|item| {
-            let excluded = only_in(item).map(|list| self.excluded_by(&list, findings)).unwrap_or_default();
+            let excluded = only_in(item).map_or_default(|list| self.excluded_by(&list, findings));
             Some(Entry { value: read(item, findings)?, field: *item, excluded })
         });
         entries.collect()

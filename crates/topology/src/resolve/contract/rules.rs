@@ -69,8 +69,7 @@ fn rule(item: &Field<'_>, names: &mut Vec<String>, findings: &mut Findings) -> O
         on_failure: text("on_failure", findings),
         tags: fields
             .get("tags")
-            .map(|field| words(&field, "a list of tags", findings))
-            .unwrap_or_default()
+            .map_or_default(|field| words(&field, "a list of tags", findings))
             .into_iter()
             .collect(),
         params: parameters(&fields, findings),

@@ -60,7 +60,7 @@ pub(super) fn resolve_with<'t>(
             }
         }
         Kind::Mapping(_) => {
-            let carried = carry.map(|carry| output.carried(&carry, findings)).unwrap_or_default();
+            let carried = carry.map_or_default(|carry| output.carried(&carry, findings));
             let own = by_field(operation, (into.as_ref()?, &carried), output, findings, read)?;
             let own = own.into_iter().map(|(field, expression)| FieldMapping { field, expression });
             Mapping::Fields(carried.into_iter().chain(own).collect())

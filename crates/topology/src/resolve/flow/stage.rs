@@ -131,7 +131,7 @@ pub(super) fn draft<'t>(
     let ttl = fields.get("ttl").filter(|_| matches!(word, "table" | "to_table" | "aggregate"));
     let ttl = ttl.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
     let headers = fields.get("headers").filter(|_| word == "sink");
-    let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
+    let headers = headers.map_or_default(|field| mapping::headers(&field, findings));
     let grace = fields
         .get("grace")
         .filter(|_| matches!(word, "process" | "dedupe"))

@@ -50,7 +50,7 @@ impl Flow<'_> {
             }
         };
         let target = self.scope.types.members(&self.type_of(id, Side::Value));
-        let own = stage.operation.fields().map(|(names, _)| names).unwrap_or_default();
+        let own = stage.operation.fields().map_or_default(|(names, _)| names);
         let is_hidden =
             |ident: &str| ["key", "other"].contains(&ident) && available.iter().all(|it| it.ident != "event");
         let mut carried: Vec<Carried> = Vec::new();

@@ -23,7 +23,7 @@ impl Binder<'_> {
             }
             ast::Expr::Interval(interval) if interval.last_field.is_none() => {
                 let amount = self.value(&interval.value)?;
-                let unit = interval.leading_field.as_ref().map(ToString::to_string).unwrap_or_default();
+                let unit = interval.leading_field.as_ref().map_or_default(ToString::to_string);
                 let parsed = |amount: &str| cast(&Expr::text(format!("{amount} {unit}")), &Kind::Interval);
                 self.typed(match (amount.as_text(), amount.as_integer()) {
                     (Some(text), _) => parsed(text),

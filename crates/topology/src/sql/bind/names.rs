@@ -136,7 +136,7 @@ fn one_of(columns: &[&Column], name: &Ident, table: Option<&str>) -> Result<Expr
             let error =
                 unknown(format!("column `{written}` does not exist"), name, columns.iter().map(|it| it.name.as_str()));
             let is_key_field = |it: &&Column| matches!(&it.value.op, Op::Row(names) if names.contains(&folded(name)));
-            let of_table = table.map(|table| format!("{table}.")).unwrap_or_default();
+            let of_table = table.map_or_default(|table| format!("{table}."));
             Err(match folded(name).as_str() {
                 _ if columns.iter().any(is_key_field) => error.help(format!("write `{of_table}key.{}`", name.value)),
                 "rowtime" | "proctime" => error.help(format!("write `{of_table}event_time`")),

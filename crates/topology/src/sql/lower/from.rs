@@ -211,7 +211,7 @@ impl Lowering<'_> {
         alias: Option<&TableAlias>,
         block: &Block,
     ) -> Result<Relation> {
-        let name = alias.map(|alias| folded(&alias.name)).unwrap_or_default();
+        let name = alias.map_or_default(|alias| folded(&alias.name));
         let mut relation = self.query(query, &Block { name: String::new(), at: block.at }.of(&name))?;
         let has_key_fields = relation.key.first().is_some_and(|(name, _)| name != "key");
         Self::add_implicit(&mut relation, has_key_fields, block.at);

@@ -285,7 +285,7 @@ fn wildcard(item: &SelectItem, relation: &Relation, at: Span) -> Result<Vec<Colu
 
 /// The name that PostgreSQL gives a column without an alias.
 fn default_name(syntax: &ast::Expr) -> (String, Role) {
-    let named = |name: Option<&ast::Ident>, role| (name.map(folded).unwrap_or_default(), role);
+    let named = |name: Option<&ast::Ident>, role| (name.map_or_default(folded), role);
     match syntax {
         ast::Expr::Identifier(name) => named(Some(name), Role::Named),
         ast::Expr::CompoundIdentifier(path) => named(path.last(), Role::Named),

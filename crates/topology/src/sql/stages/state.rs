@@ -75,7 +75,7 @@ impl Stages<'_> {
                 let mut texts = siblings.collect::<Result<Vec<String>>>()?;
                 texts.sort();
                 let digest = name::short_digest([&code].into_iter().chain(&texts).map(String::as_str));
-                let column = column.as_ref().map(|name| snake_case(name).replace("r#", "") + "_").unwrap_or_default();
+                let column = column.as_ref().map_or_default(|name| snake_case(name).replace("r#", "") + "_");
                 field.name = format!("{column}{}_{digest}", call.function.name());
             }
             written.insert(field.name.clone(), self.typed(code, &field, &shared));

@@ -111,7 +111,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
             } else {
                 let (time, key_id) = self.position.unwrap_or((from, 0));
                 let (due, key_id, sort_key) = *self.order.range((time, key_id, i64::MIN)..).next()?;
-                self.position = Some((due, key_id + 1)).filter(|_| due < horizon).or(self.position);
+                self.position = (due < horizon).then_some((due, key_id + 1)).or(self.position);
                 (due < horizon).then_some(Some((key_id, sort_key)))?
             };
             if let Some(id) = id.filter(|id| self.entries.get(*id).is_some_and(|entry| entry.value.is_some())) {

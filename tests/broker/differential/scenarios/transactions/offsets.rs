@@ -85,11 +85,19 @@ fn invalid_offset_commits(client: &mut RecordingClient) {
     client.request(coordinator, 4, &request);
     client.request(txn.broker, 3, &add_offsets(&txn, &group));
     for (generation, member) in [(1, "nobody"), (-1, "nobody"), (1, "")] {
-        client.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
+        client.request(
+            coordinator,
+            4,
+            &request.clone().with_generation_id_or_member_epoch(generation).with_member_id(text(member)),
+        );
     }
     let only = join_alone(client, coordinator, &group, &[]);
     for (generation, member) in [(1, &*only.id), (2, &*only.id), (1, "nobody"), (-1, "")] {
-        client.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
+        client.request(
+            coordinator,
+            4,
+            &request.clone().with_generation_id_or_member_epoch(generation).with_member_id(text(member)),
+        );
     }
     client.request(coordinator, 4, &request.clone().with_group_instance_id(Some(text("one"))));
     client.request(coordinator % 3 + 1, 4, &request);

@@ -2,7 +2,7 @@
 //!
 //! The key is the same in every record, so a line omits it and leaves its width to the value.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use serde_json::Value;
 
 use super::Followed;

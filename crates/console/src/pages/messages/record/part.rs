@@ -2,7 +2,7 @@
 //!
 //! Different bytes can have the same content, so each part also has a hex dump, and a checksum if that is incomplete.
 
-use maud::{Markup, html};
+use maud::{Html as Markup, html};
 use monitoring::content::{Content, visible};
 use serde_json::Value;
 

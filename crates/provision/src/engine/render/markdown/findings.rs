@@ -93,7 +93,7 @@ impl Findings<'_> {
             let file = self.sources.get(label.location.file).path();
             escape(&format!("at `{file}:{}`", self.sources.line_column(label.location).line))
         });
-        let location = location.map(|location| format!(" {location}")).unwrap_or_default();
+        let location = location.map_or_default(|location| format!(" {location}"));
         let others = if cause.len() > 1 { format!(", and {} more like it", cause.len() - 1) } else { String::new() };
         format!("- **{severity}**: {} (`{}`{location}){others}\n", escape(&finding.message), finding.code)
     }

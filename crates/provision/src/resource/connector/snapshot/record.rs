@@ -117,7 +117,7 @@ impl SourceRecord {
     fn parse(key: &[u8], value: &[u8]) -> Option<(String, Self)> {
         let key: SourceKey = serde_json::from_slice(key).ok().filter(|_| key.starts_with(b"{"))?;
         let stored = serde_json::from_slice::<StoredSource>(value).ok().filter(|it| it.snapshot_format == FORMAT);
-        Some((key.snapshots, stored.map(|it| it.record).unwrap_or_default()))
+        Some((key.snapshots, stored.map_or_default(|it| it.record)))
     }
 }
 

@@ -201,7 +201,7 @@ impl<'a> Snapshot<'a> {
 
     /// The configuration that the workers have. It may contain secrets.
     pub(super) async fn deployed(&self) -> Result<RawConfig, Error> {
-        Ok(self.call(ConnectClient::info).await?.map(|info| info.config).unwrap_or_default())
+        Ok(self.call(ConnectClient::info).await?.map_or_default(|info| info.config))
     }
 
     /// The notification offset is read last, so that no row of a later snapshot precedes the start of its table.

@@ -87,7 +87,7 @@ pub(crate) async fn drifted(
     let mut drifted = Vec::new();
     for (name, state) in Box::pin(read(connection, sources)).await? {
         // A table that is only in the manifest is for `plan` to show.
-        let applied = connect.get(&name).map(|seen| seen.definition.tables()).unwrap_or_default();
+        let applied = connect.get(&name).map_or_default(|seen| seen.definition.tables());
         for (table, why) in state.stale.into_iter().filter(|(table, _)| applied.contains(table)) {
             let after = Some(format!("not in sync: {why}"));
             let change = Override { before: Some("in sync".to_owned()), after, default: None };

@@ -176,10 +176,7 @@ impl Snapshot<'_> {
     /// Its committed offset; null if it has none, or no worker responds.
     async fn offset(&self) -> Value {
         let mut offsets = self.call(ConnectClient::offsets).await.unwrap_or_default().into_iter();
-        offsets
-            .find(|it| it.partition["server"] == self.setting("topic.prefix"))
-            .map(|it| it.offset)
-            .unwrap_or_default()
+        offsets.find(|it| it.partition["server"] == self.setting("topic.prefix")).map_or_default(|it| it.offset)
     }
 
     fn logs(&self, request: &SnapshotRequest) -> BTreeMap<String, TableLog> {

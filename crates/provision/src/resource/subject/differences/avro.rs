@@ -58,8 +58,8 @@ fn collect(path: &str, schema: &Value, found: &mut Vec<Part>) {
 fn field(path: &str, field: &Value, found: &mut Vec<Part>) {
     let path = child_path(path, field.get("name").and_then(Value::as_str).unwrap_or_default());
     let schema = field.get("type").unwrap_or(&Value::Null);
-    let default = field.get("default").map(|default| format!(" = {default}")).unwrap_or_default();
-    let order = field.get("order").map(|order| format!(" (order {order})")).unwrap_or_default();
+    let default = field.get("default").map_or_default(|default| format!(" = {default}"));
+    let order = field.get("order").map_or_default(|order| format!(" (order {order})"));
     found.push(Part::new(path.clone(), type_text(schema) + &default + &order));
     if let Value::Object(object) = field {
         attributes(&path, object, found);
@@ -84,14 +84,14 @@ pub(super) fn type_text(schema: &Value) -> String {
 }
 
 fn object_text(object: &Map<String, Value>) -> String {
-    let inner = |key| object.get(key).map(type_text).unwrap_or_default();
+    let inner = |key| object.get(key).map_or_default(type_text);
     let text = match object.get("type").and_then(Value::as_str) {
         Some("array") => format!("array<{}>", inner("items")),
         Some("map") => format!("map<{}>", inner("values")),
         Some("enum") => {
             let symbols = object.get("symbols").and_then(Value::as_array).into_iter().flatten();
             let symbols: Vec<&str> = symbols.filter_map(Value::as_str).collect();
-            let default = object.get("default").map(|default| format!(" = {default}")).unwrap_or_default();
+            let default = object.get("default").map_or_default(|default| format!(" = {default}"));
             format!("{} [{}]{default}", full_name(object), symbols.join(", "))
         }
         Some("fixed") => format!("{} ({} bytes)", full_name(object), object.get("size").unwrap_or(&Value::Null)),

@@ -64,7 +64,11 @@ impl Rng {
 
     /// Rows by key; `None` deletes one.
     fn records(&mut self) -> Vec<(i64, Option<i64>)> {
-        (0..60).map(|_| (self.below(12), Some(self.below(100)).filter(|_| self.below(4) > 0))).collect()
+        let record = |_| {
+            let (key, value) = (self.below(12), self.below(100));
+            (key, (self.below(4) > 0).then_some(value))
+        };
+        (0..60).map(record).collect()
     }
 }
 

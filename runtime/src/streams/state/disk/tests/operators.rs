@@ -236,7 +236,7 @@ fn timers_on_disk_equal_those_in_memory() {
             timers.put(&due.key, turn);
         }
         let mut turn = timers.turn::<()>(key, time);
-        turn.value = Some(turn.value.unwrap_or_default() + number).filter(|_| number > 0);
+        turn.value = (number > 0).then_some(turn.value.unwrap_or_default() + number);
         if number < 2 {
             turn.stage.cancel_timer()
         } else {

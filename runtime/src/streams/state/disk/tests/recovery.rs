@@ -44,15 +44,15 @@ fn a_flipped_bit_is_detected_or_harmless() {
         fs::write(path, bytes).expect("it is writable");
         let mut table = Table::<Utf8, i64>::new(1);
         let outcome = match folder.open(&mut table, 600) {
-            Ok((_, None)) => Some("discarded").filter(|_| table.is_empty() && table.get("1").is_none()),
+            Ok((_, None)) => (table.is_empty() && table.get("1").is_none()).then_some("discarded"),
             Ok((local, Some(from))) => {
                 let is_right = (0..600).all(|number| table.get(&number.to_string()) == Some(&number));
                 match local.check() {
-                    Ok(()) => Some("harmless").filter(|_| is_right && from == 600),
-                    Err(error) => Some("detected").filter(|_| is_repaired_by_rebuild(&error)),
+                    Ok(()) => (is_right && from == 600).then_some("harmless"),
+                    Err(error) => is_repaired_by_rebuild(&error).then_some("detected"),
                 }
             }
-            Err(error) => Some("detected").filter(|_| is_repaired_by_rebuild(&error)),
+            Err(error) => is_repaired_by_rebuild(&error).then_some("detected"),
         };
         *outcomes
             .entry(outcome.unwrap_or_else(|| panic!("a flipped bit in `{}` went wrong", path.display())))
