@@ -105,7 +105,11 @@ fn simulate(seed: u64) -> bool {
     Simulation::finish(std::slice::from_mut(&mut simulation));
     let refusal = simulation.stopped.clone();
     if let Some(refusal) = &refusal {
-        let remedy = if matches!(edit, Edit::LongerGrace) { "`topology migrate " } else { "`topology replay " };
+        let remedy = if matches!(edit, Edit::WindowSize | Edit::LongerGrace) {
+            "`topology migrate "
+        } else {
+            "`topology replay "
+        };
         assert!(old.may_refuse(edit) && refusal.contains(remedy), "{refusal}: {case}");
         // The error message suggests a rollback, so the old version must still give correct results.
         if old.kind == Kind::Table {
