@@ -24,7 +24,7 @@ jobs:
     needs: version
     runs-on: ubuntu-24.04
     # `.ci/run` installs Debian packages, and expects to be root.
-    container: { image: "rust:bookworm", options: --init }
+    container: { image: "rust:trixie", options: --init }
     env: { CI: "true" }
     steps:
       - uses: actions/checkout@v4

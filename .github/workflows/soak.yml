@@ -17,7 +17,7 @@ jobs:
       matrix:
         part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24]
     runs-on: ubuntu-24.04
-    container: { image: "rust:bookworm", options: --init }
+    container: { image: "rust:trixie", options: --init }
     env: { CI: "true" }
     steps:
       - uses: actions/checkout@v4
