@@ -56,7 +56,8 @@ pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
     }
     if tier == Tier::Soak {
         missing.extend((!has_micromamba).then(|| "micromamba".to_owned()));
-        missing.extend((!programs::succeeds("go version")).then(|| "Go 1.27".to_owned()));
+        let has_go = programs::succeeds("go version | grep -E 'go1[.](2[7-9]|[3-9][0-9])'");
+        missing.extend((!has_go).then(|| "Go 1.27 or later".to_owned()));
     }
     missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
 }
