@@ -44,7 +44,7 @@ fn mermaid_renders_every_view_in_a_browser() {
     }
 }
 
-/// Renders a Mermaid diagram, and returns the text of its nodes, with wrapped lines joined again.
+/// Renders a Mermaid diagram, and returns the labels of its nodes, with wrapped lines joined again.
 fn rendered_text(browser: &mut Browser, mermaid: &str) -> String {
     let read = "({ svg }) => {
         const nodes = new DOMParser().parseFromString(svg, 'text/html').querySelector('.nodes');
