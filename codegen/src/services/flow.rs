@@ -63,7 +63,7 @@ mod aggregation;
 mod watermarks;
 mod wiring;
 
-use proc_macro2::{Ident, Literal, TokenStream};
+use proc_macro2::{Ident, Literal, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::parse_quote;
 use topology::internal::compatibility::StateIdentities;
@@ -226,17 +226,14 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let partial_aggregates = (0..flow.processor.flow.len()).filter_map(|stage| flow.partial_aggregate_function(stage));
     let others = repartition_sources.chain(flow.ticks()).chain(flow.derivations().into_iter().map(|[code, _]| code));
     let functions: Vec<TokenStream> = stages.chain(partial_aggregates).chain(others).collect();
-    let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
-    let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
-        // Searching for the identifier would also find the variable `state`.
-        if *word == "state" { flow.processor.has_state() } else { uses(word) }
-    });
+    let uses = |module: &str| functions.iter().any(|function| starts_path(function, module));
+    let own = ["events", "expressions", "state", "topics"].into_iter().filter(|module| uses(module));
     let own: Vec<Ident> = own.map(ident).collect();
     let own = (!own.is_empty()).then(|| quote!(use crate::{#(#own),*};));
     let deprecated = flow.sets_deprecated_fields().then(
         || quote!(#![allow(deprecated, reason = "the manifest sets fields that their schema marks as deprecated")]),
     );
-    let topic = uses("Topic").then(|| quote!(Topic,));
+    let topic = functions.iter().any(|function| mentions(function, "Topic")).then(|| quote!(Topic,));
     let format = uses("format").then(|| quote!(format,));
     let stream = uses("stream").then(|| quote!(stream));
     let unused = flow.processor.has_state().then(|| {
@@ -261,8 +258,22 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
 
 pub(crate) fn mentions(tokens: &TokenStream, word: &str) -> bool {
     tokens.clone().into_iter().any(|token| match token {
-        proc_macro2::TokenTree::Ident(ident) => ident == word,
-        proc_macro2::TokenTree::Group(group) => mentions(&group.stream(), word),
+        TokenTree::Ident(ident) => ident == word,
+        TokenTree::Group(group) => mentions(&group.stream(), word),
+        _ => false,
+    })
+}
+
+/// Whether a path starts with this module. A variable, a field or a macro of the same name needs no import.
+fn starts_path(tokens: &TokenStream, module: &str) -> bool {
+    let tokens: Vec<TokenTree> = tokens.clone().into_iter().collect();
+    let is_colon = |index: usize| matches!(tokens.get(index), Some(TokenTree::Punct(it)) if it.as_char() == ':');
+    let is_separator = |index: usize| is_colon(index) && is_colon(index + 1);
+    tokens.iter().enumerate().any(|(index, token)| match token {
+        TokenTree::Ident(name) => {
+            name == module && is_separator(index + 1) && !index.checked_sub(2).is_some_and(is_separator)
+        }
+        TokenTree::Group(group) => starts_path(&group.stream(), module),
         _ => false,
     })
 }

@@ -91,7 +91,10 @@ fn library(
     let functions = service.processor().and_then(|processor| processor.functions.as_ref()).map(|functions| {
         // The path is relative to the directory of the generated `lib.rs`.
         let path = format!("../../../{}", functions.path);
-        quote!(#[path = #path] mod functions;)
+        let files = names.topology.processors().filter_map(|(_, processor)| processor.functions.as_ref());
+        let is_shared = files.filter(|file| file.path == functions.path).count() > 1;
+        let unused = is_shared.then(|| quote!(#[allow(dead_code, reason = "other processors use this file too")]));
+        quote!(#[path = #path] #unused mod functions;)
     });
     let repartitions = flow.topics.iter().filter_map(|topic| match topic.role {
         role if role.is_changelog() => None,

@@ -36,8 +36,10 @@ fn projects() -> Workspace {
     let workspace = Workspace::new();
     std::fs::write(workspace.path("Cargo.toml"), WORKSPACE).expect("files can be written");
     workspace.write("awkward", &without_workspace(awkward()));
-    let rules = repository().join("codegen/tests/projects/awkward/rules.rs");
-    std::fs::copy(rules, workspace.path("awkward/rules.rs")).expect("it can be copied");
+    for file in ["awkward/rules.rs", "awkward/shared.rs"] {
+        let source = repository().join("codegen/tests/projects").join(file);
+        std::fs::copy(source, workspace.path(file)).expect("it can be copied");
+    }
 
     let roots = load(&repository().join("codegen/tests/projects/roots/topology.yaml"));
     workspace.write("roots", &without_workspace(files(&roots)));

@@ -7,8 +7,8 @@ use topology::internal::ir::{
     Aggregate, Dependencies, FlowRole, Input, InputTopic, Join, Operation, Part, Shuffle, StageId, TopicId, Watermark,
 };
 
-use super::Flow;
 use super::state::milliseconds;
+use super::{Flow, mentions};
 use crate::internal::services::preamble;
 
 impl Flow<'_> {
@@ -100,7 +100,8 @@ impl Flow<'_> {
         let time =
             if let [time] = &times[..] { time.clone() } else { quote!([#(#times),*].into_iter().flatten().min()) };
         let (constant, borrow) = (self.source_topic(topic, sources), self.borrow_nullable_event(timed.0));
-        Some(quote!(.event_time(#constant, |key, event, timestamp| { #borrow #time })))
+        let key = if mentions(&time, "key") { quote!(key) } else { quote!(_) };
+        Some(quote!(.event_time(#constant, |#key, event, timestamp| { #borrow #time })))
     }
 
     /// The fields `inputs` and `after`.

@@ -26,6 +26,9 @@ topics:
   numbers: { key: string, value: int, cleanup: compact }
   asked: { key: bytes, value: string }
   answered: { key: bytes, value: string, retention: forever }
+  keyless: { key: string, value: long, null_keys: true }
+  keyless-even: { key: string, value: long, null_keys: true }
+  keyless-odd: { key: string, value: long, null_keys: true }
 producers:
   caller: { topics: [asked] }
   message: { topics: [a.b, a-b, type, self, 2024-orders, orderEvents, bytes, tables, texts, numbers], doc: "Sends `everything`." }
@@ -298,3 +301,18 @@ processors:
       due: { from: called, grace: 1s, process: stage.send_tombstone(), keeps: int, into: int }
       answer: { from: due, enrich: {}, into: int }
       out: { from: answer, sink: numbers }
+  # Each of these two uses half of the functions. This one calls `format!`, and needs no module `format`.
+  router:
+    functions: shared.rs
+    flow:
+      keyless: { source: keyless }
+      out: { from: keyless, sink: [keyless-even, keyless-odd], choose: parity(event) }
+  # Its event time does not depend on the key.
+  doubler:
+    functions: shared.rs
+    flow:
+      even: { source: keyless-even, time: event }
+      twice: { from: even, key_by: double(event), into: long }
+      minutes: { from: twice, window: { tumbling: 1m }, aggregate: count(), into: int }
+      out: { from: minutes, sink: orderEvents }
+      copy: { from: even, sink: keyless-odd }
