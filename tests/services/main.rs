@@ -256,6 +256,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         no_task_has_two_owners_during_a_change_of_protocol,
         brokers_without_the_range_assignor_are_accepted,
         a_task_that_the_group_assigns_is_given_up,
+        a_plan_finds_the_consumers_of_unassigned_inputs,
         no_task_has_two_owners_beside_release_0_3_0,
     }
     evolution::migrator::kubernetes as "kubernetes::" {

@@ -18,6 +18,7 @@ pub(super) const CHANGELOGS: &str = " changelogs1=";
 const PACKS: &str = " packs1=";
 const SKIPS: &str = " skip1=";
 const TOPIC: &str = " topic1=";
+const INPUTS: &str = " inputs1=";
 const STATEFUL_SINKS: &str = " writes1=";
 pub(super) const PENDING_1: &str = " pending1=";
 pub(super) const PENDING_2: &str = " pending2=";
@@ -43,6 +44,7 @@ impl OffsetMetadata {
                 PACKS => metadata.reads_packs = true,
                 SKIPS => metadata.skips = SkipRequests(word.split(',').filter_map(skip_request).collect()),
                 TOPIC => metadata.topic = committed_topic(word),
+                INPUTS => metadata.inputs = Some(word.split(',').filter_map(hex).collect()),
                 STATEFUL_SINKS => metadata.stateful_sinks = Some(word.split(',').filter_map(hex).collect()),
                 PENDING_1 | PENDING_2 => {
                     metadata.pending = Some(HolderList {
@@ -90,6 +92,7 @@ impl OffsetMetadata {
             Some(CommittedTopic::Unknown) => text.extend([TOPIC, UNKNOWN_TOPIC]),
             None => {}
         }
+        write_hashes(text, INPUTS, self.inputs.as_deref(), ",")?;
         text.push_str(&self.unknown);
         write_hashes(text, STATEFUL_SINKS, self.stateful_sinks.as_deref(), ",")?;
         if let Some(list) = &self.pending {

@@ -23,6 +23,8 @@ pub struct OffsetMetadata {
     pub skips: SkipRequests,
     /// The topic that the offset was committed for.
     pub topic: Option<CommittedTopic>,
+    /// The inputs of a stateful processor that has several. The assignment of its group may name only one of them.
+    pub inputs: Option<Vec<u32>>,
     /// The parts of a later release, with their labels.
     pub unknown: String,
     /// The sinks of a stateful processor, for a `plan` that may not read its changelogs.
@@ -90,6 +92,11 @@ impl OffsetMetadata {
         self.changelogs.as_deref().unwrap_or_default()
     }
 
+    /// Whether the topic is one of the [`inputs`](Self::inputs).
+    pub fn lists_input(&self, topic: &str) -> bool {
+        self.inputs.as_ref().is_some_and(|inputs| inputs.contains(&hash(topic.as_bytes())))
+    }
+
     /// Pairs of an output topic and a stage that holds back results for it.
     pub fn holders(&self) -> impl Iterator<Item = (&str, &str)> {
         self.pending.iter().flat_map(|list| &list.holders).map(|(topic, holder)| (topic.as_str(), holder.as_str()))
@@ -113,6 +120,7 @@ impl OffsetMetadata {
             || self.retired.truncate(MAX_CHANGELOG_IDS)
             || self.sinks.take().is_some()
             || self.retired.truncate(MIN_RETIRED_IDS)
+            || self.inputs.take().is_some()
             || self.pending.as_mut().is_some_and(|list| list.shrink(excess))
     }
 }

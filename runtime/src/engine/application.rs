@@ -282,7 +282,8 @@ impl<R: Clone> Application<R> {
             return Err(ServiceError::Record { record, help: "remove `broadcast` or `exactly_once`".to_owned() });
         }
         let inputs = self.inputs.iter().map(|schemas| schemas.topic);
-        let offset_metadata = Arc::new(MemberMetadata::new(metadata).with_sinks(self.flow.as_ref(), inputs));
+        let offset_metadata = MemberMetadata::new(metadata).with_inputs(inputs.clone());
+        let offset_metadata = Arc::new(offset_metadata.with_sinks(self.flow.as_ref(), inputs));
         let begin = |producer| {
             block_in_place(|| {
                 Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata), Sizing::of(service))

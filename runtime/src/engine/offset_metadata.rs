@@ -34,6 +34,13 @@ impl MemberMetadata {
         Self { own, ..Self::default() }
     }
 
+    /// Lists the inputs of a stateful processor, because the group may assign only one of them.
+    pub(crate) fn with_inputs(mut self, inputs: impl Iterator<Item = &'static str>) -> Self {
+        let inputs: BTreeSet<String> = inputs.map(str::to_owned).collect();
+        self.own.inputs = (self.own.changelogs.is_some() && inputs.len() > 1).then(|| name_hashes(&inputs));
+        self
+    }
+
     /// Adds the sinks of a flow with these inputs.
     pub(crate) fn with_sinks(mut self, flow: Option<&FlowRecord>, inputs: impl Iterator<Item = &'static str>) -> Self {
         let Some(flow) = flow else { return self };

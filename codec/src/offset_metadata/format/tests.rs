@@ -23,6 +23,7 @@ fn the_metadata_of_every_release_keeps_its_bytes() {
         ("0.2.0", " refused1=loss"),
         ("0.2.0", STATELESS),
         ("0.3.0", STATEFUL),
+        ("0.4.0", "host - changelogs1=e40c292c462054ec inputs1=e40c292c,e70c2de5 writes1= pending2="),
         ("a later release", "host - changelogs1=e40c292c462054ec later1=a b pending2="),
         ("another application", "{\"é\": 1} a=b c1=d "),
     ] {

@@ -8,6 +8,8 @@
 //! 0.3.0 do. So a member describes the group in every generation. It has followers, and commits their offsets, only in a
 //! generation in which the group has assigned nothing but the leader. Brokers reject the offsets of any other generation.
 //!
+//! The CLI finds the followers in the offset metadata, which lists all inputs.
+//!
 //! A member that cannot follow subscribes to all its inputs, which is always safe.
 //!
 //! * `verdict`: what a description of the group allows.

@@ -1,16 +1,20 @@
 //! Starts and restarts the instances of a processor with a `key_by`, and checks who has its stateful tasks.
 
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::{Offset, TopicPartitionList};
+use topology_tests::binary::assert_contains;
 use topology_tests::kafka::{Kafka, SharedCluster};
-use topology_tests::poll;
+use topology_tests::{poll, project};
 
 use super::cluster;
 use super::rollbacks::{expect_totals, good};
 use super::rollouts::under_traffic;
 use crate::admin::{self, Servers};
+use crate::evolution::Version;
 use crate::fleet::SHORT_SESSION;
 use crate::process::Service;
 use crate::watermarks::rolling::release;
@@ -102,6 +106,38 @@ pub(crate) fn brokers_without_the_range_assignor_are_accepted() {
     let cluster = admin::cluster_with(&[("group.consumer.assignors", "uniform")]);
     good().apply(&cluster);
     expect_shares(&[start(&good().program("summed"), &cluster, 0, &CONSUMER_PROTOCOL)], 4);
+}
+
+/// The group assigns only `till-sales`, and still has an offset of `till-slots`, as if an earlier flow had read it.
+pub(crate) fn a_plan_finds_the_consumers_of_unassigned_inputs() {
+    let cluster = cluster();
+    good().apply(&cluster);
+    let mut former = TopicPartitionList::new();
+    former.add_partition_offset("till-slots", 0, Offset::Offset(0)).expect("the offset is valid");
+    let client: BaseConsumer = admin::client(&cluster, &[("group.id", "till-summed")]);
+    poll::until("the offset is committed", 60, || {
+        client.commit(&former, CommitMode::Sync).map_err(|it| it.to_string())
+    });
+    let (instances, sales) = under_traffic(&cluster, || {
+        let instances = [start(&good().program("summed"), &cluster, 0, &[])];
+        expect_shares(&instances, 4);
+        instances
+    });
+    expect_totals(&cluster, (sales, sales), &instances.each_ref());
+
+    // The topic has no unread records now, but the instance would write more before it is replaced.
+    let edited = Version(project::fixture("rollback", "services-rollback-inputs"));
+    let manifest = edited.0.join("topology.yaml");
+    let text = fs::read_to_string(&manifest).expect("the fixture has a manifest");
+    fs::write(&manifest, text.replace("shops", "stores")).expect("the manifest is writable");
+    assert_contains(&edited.plan(&cluster), &[&format!("instances of processor summed use topic {REPARTITION}")]);
+
+    let (start, _) = text.split_once("topics:\n  till-sales").expect("the fixture has this topic");
+    let one_topic = format!("{start}topics: {{ till-totals: {{ key: string, value: string, cleanup: compact }} }}");
+    fs::write(&manifest, one_topic).expect("the manifest is writable");
+    let plan = edited.run(&["plan", "--delete", "--bootstrap-servers", &cluster.servers()]).stdout;
+    let is_read = |topic: &str| plan.contains(&format!("`{topic}` cannot be deleted: it still has active consumers"));
+    assert_eq!(["till-sales", REPARTITION, "till-slots"].map(is_read), [true, true, false], "{plan}");
 }
 
 /// The other member subscribes as an instance of release 0.3.0 does.

@@ -107,7 +107,7 @@ pub struct TopicUse {
 pub struct TopicReader {
     /// Its id.
     pub group: String,
-    /// The number of members that are assigned partitions of the topic.
+    /// The number of members that read partitions of the topic.
     pub members: usize,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use codec::internal::offset_metadata::OffsetMetadata;
 use krafka::admin::{
     ConsumerGroupDescription, ConsumerGroupListing, DescribeConsumerGroupsOptions, DescribeShareGroupOffsetsOptions,
     GroupOffset, GroupType, ListConsumerGroupsOptions, OffsetSpec, TopicPartition,
@@ -13,7 +14,7 @@ use super::model::{TopicReader, TopicUse};
 use super::rename::observe::PROGRESS_GROUP_PREFIX;
 use crate::client::cluster::Cluster;
 use crate::client::cluster::errors::failed;
-use crate::client::cluster::offsets::{PartitionId, assigned_to, committed, leader_unavailable};
+use crate::client::cluster::offsets::{OffsetResults, PartitionId, assigned_to, committed, leader_unavailable};
 use crate::model::error::Error;
 use crate::model::risk::{Measurement, Scope};
 use crate::resource::change::Change;
@@ -77,6 +78,8 @@ impl Cluster {
                 readers.hidden.push(name.to_owned());
                 continue;
             }
+            let description = described.remove(name).map(if_supported).transpose()?.flatten();
+            let mut members = description.as_ref().map_or_default(members_by_topic);
             let committed_offsets = if is_share(&group) {
                 let options = DescribeShareGroupOffsetsOptions::default();
                 if_supported(self.admin.describe_share_group_offsets(name, options).await)?.map(topics_of)
@@ -84,12 +87,11 @@ impl Cluster {
                 let has_offset = |offset: &GroupOffset| offset.offset.is_some();
                 let committed = committed.remove(name).map(if_supported).transpose()?.flatten();
                 committed.map(|offsets| {
+                    add_unassigned_inputs(&mut members, &offsets, topics.keys());
                     topics_of(offsets.into_iter().filter(|(_, offset)| offset.as_ref().is_ok_and(has_offset)))
                 })
             };
             let committed_offsets = committed_offsets.unwrap_or_default();
-            let description = described.remove(name).map(if_supported).transpose()?.flatten();
-            let mut members = description.as_ref().map_or_default(members_by_topic);
             if members.is_empty() && is_alive(&group) {
                 // The group is about to rebalance, or its protocol does not expose assignments.
                 members = committed_offsets.iter().map(|topic| (topic.clone(), 1)).collect_map();
@@ -151,6 +153,28 @@ fn members_by_topic(group: &ConsumerGroupDescription) -> BTreeMap<String, usize>
         }
     }
     members
+}
+
+/// Adds those of `topics` that the members of a stateful processor read without an assignment.
+///
+/// The metadata of its offsets lists them. An offset of an unassigned topic can be left from an earlier flow, so it
+/// counts only if no assigned topic has one.
+fn add_unassigned_inputs<'t>(
+    members: &mut BTreeMap<String, usize>,
+    offsets: &OffsetResults,
+    topics: impl Iterator<Item = &'t String>,
+) {
+    let Some(count) = members.values().copied().max() else { return };
+    let (mut assigned, mut others) = (Vec::new(), Vec::new());
+    for (partition, offset) in offsets {
+        let Ok(GroupOffset { offset: Some(_), metadata, .. }) = offset else { continue };
+        let list = if members.contains_key(&partition.topic) { &mut assigned } else { &mut others };
+        list.push(OffsetMetadata::parse(metadata.as_deref().unwrap_or_default()));
+    }
+    let current = if assigned.is_empty() { others } else { assigned };
+    for topic in topics.filter(|topic| current.iter().any(|metadata| metadata.lists_input(topic))) {
+        members.entry(topic.clone()).or_insert(count);
+    }
 }
 
 impl Cluster {
