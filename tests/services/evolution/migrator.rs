@@ -229,18 +229,10 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     sales.results.insert(b"stray".to_vec(), b"0 1 0 | 0 1 1 Some(0)".to_vec());
     assert!(migrate("--yes").1.contains("40000 entries"));
     sales.migrations = 1;
-    fleet.deploy(&new.program("lifetime"));
+    // A standby replica could read the old entries before the assignment, and the restore would continue from it.
+    let edits = [&EDITS[..], &[("standby: true", "standby: false")]].concat();
+    fleet.deploy(&version("services-migrator-without-standby", &edits).program("lifetime"));
     fleet.resume(1);
-    // If the assignment is slow, standby replicas start first, and a restore continues from them with the old entries.
-    poll::until("the instance restores without replicas", 120, || {
-        fleet.instance(0).wait_for("restored state", 3);
-        let log = fleet.instance(0).output();
-        if !log.contains("from a standby replica") {
-            return Ok(());
-        }
-        fleet.kill(0);
-        Err(log)
-    });
     sales.write(&cluster, &mut Rng::with_seed(8));
     sales.expect(&cluster, "till-totals", &fleet);
     let log = fleet.instance(0).output();
