@@ -534,6 +534,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     watermarks::rolling as "watermarks::rolling::" {
         no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka,
     }
+    watermarks::rolling::release as "released_runtime::" { processors_of_0_3_0_and_of_today_share_a_workspace }
     watermarks::savepoint as "watermarks::savepoint::" {
         a_replay_under_traffic_changes_no_result(&admin::cluster()),
         a_replay_under_traffic_changes_no_result_on_apache_kafka,

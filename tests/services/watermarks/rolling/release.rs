@@ -20,7 +20,7 @@ const COMMITS: [(&str, &str); 2] = [("0.2.0-beta", "81ac2068"), ("0.3.0", "69491
 
 /// Returns the path of the executable.
 pub(crate) fn build(release: &str, processor: &str) -> PathBuf {
-    let (_, commit) = COMMITS.into_iter().find(|(name, _)| *name == release).expect("the release is listed");
+    let commit = commit(release);
     let _lock = project::build_lock();
     let checkout = repository().join(format!("target/services-{commit}"));
     if checkout.exists() {
@@ -37,12 +37,53 @@ pub(crate) fn build(release: &str, processor: &str) -> PathBuf {
     generated.unpack(&folder).expect("the target directory is writable");
     project::share_dependencies(&folder, RuntimeFeatures::Own);
 
+    // The releases pin an earlier `lsm-tree` than the copied lock file has, and it does not compile with a later `sfa`.
+    cargo(&folder, &["update", "lsm-tree"]);
+    cargo(&folder, &["update", "sfa", "--precise", "1.0.0"]);
+    cargo(&folder, &["build", "--quiet", "--package", processor, "--package", FEATURES_PACKAGE]);
+    folder.join("target/debug").join(processor)
+}
+
+/// Cargo selects one version of a pinned dependency for both, so their pins must overlap.
+pub(crate) fn processors_of_0_3_0_and_of_today_share_a_workspace() {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    let folder = folder.path();
+    extract_runtime(commit("0.3.0"), &folder.join("released"));
+    let manifest = format!(
+        r#"
+        [package]
+        name = "both"
+        edition = "2024"
+
+        [lib]
+        path = "lib.rs"
+
+        [dependencies]
+        released = {{ package = "topology-runtime", path = "../released/runtime", features = ["streams"] }}
+        current = {{ package = "topology-runtime", path = "{}/runtime", features = ["streams"] }}
+        "#,
+        repository().display()
+    );
+    let workspace = folder.join("both");
+    fs::create_dir(&workspace).expect("the temporary directory is writable");
+    fs::write(workspace.join("Cargo.toml"), manifest).expect("the temporary directory is writable");
+
+    cargo(&workspace, &["generate-lockfile"]);
+
+    let lock = fs::read_to_string(workspace.join("Cargo.lock")).expect("Cargo has written it");
+    assert_eq!(lock.matches("name = \"topology-runtime\"").count(), 2);
+}
+
+fn commit(release: &str) -> &'static str {
+    COMMITS.into_iter().find(|(name, _)| *name == release).expect("the release is listed").1
+}
+
+fn cargo(folder: &Path, arguments: &[&str]) {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--quiet", "--package", processor, "--package", FEATURES_PACKAGE]).current_dir(&folder);
+    cargo.args(arguments).current_dir(folder);
     cargo.env("CARGO_TARGET_DIR", folder.join("target")).env("CARGO_BUILD_BUILD_DIR", binary::target());
     let output = cargo.env("CARGO_INCREMENTAL", "0").output().expect("cargo starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    folder.join("target/debug").join(processor)
 }
 
 /// The extracted files have the modification time of the commit, so Cargo compiles them only once.
