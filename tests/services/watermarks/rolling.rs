@@ -41,12 +41,15 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
 
     // Upgrade both instances, and then roll back the first. While one instance is down, the other owns every partition.
     // The restarted instance therefore restores from snapshots of the other version, and then from changelog records
-    // that the remaining instance has written.
-    for (instance, program) in [(0, new), (1, new), (0, old)] {
+    // that the remaining instance has written. The earlier release keeps all state while it runs, so the first instance
+    // restores only when the second is upgraded.
+    for (instance, program, restoring) in [(0, new, &[][..]), (1, new, &[0, 1]), (0, old, &[0])] {
         group.stop(instance);
         group.wait_for_progress(&kafka, &feed);
         group.start(&kafka, instance, program);
-        group.wait_for_restore(instance);
+        for instance in restoring {
+            group.wait_for_restore(*instance);
+        }
         group.wait_for_progress(&kafka, &feed);
     }
     group.stop(0);
@@ -86,7 +89,7 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
 }
 
-/// Two instances of the processor, each with a persistent state directory and at least three stateful tasks.
+/// Two instances of the processor, each with a persistent state directory.
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
