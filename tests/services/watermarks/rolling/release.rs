@@ -1,4 +1,5 @@
-//! Builds a processor with the runtime and the generated code of an earlier release.
+//! Builds a processor with the runtime and the generated code of an earlier release, and checks that Cargo can combine
+//! that runtime with the current one.
 //!
 //! The runtime comes from the Git history. Building the CLI of that release would take too long, so its generated code is in
 //! `tests/fixtures/released/RELEASE/PROCESSOR.tar.gz`. After a change to the flow of the processor, run that CLI in a copy of the fixture in `target`:
@@ -44,7 +45,7 @@ pub(crate) fn build(release: &str, processor: &str) -> PathBuf {
     folder.join("target/debug").join(processor)
 }
 
-/// Cargo selects one version of a pinned dependency for both, so their pins must overlap.
+/// Cargo selects one version of a dependency for both runtimes, so their version requirements must overlap.
 pub(crate) fn processors_of_0_3_0_and_of_today_share_a_workspace() {
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let folder = folder.path();
