@@ -86,9 +86,10 @@ impl Project {
 }
 
 fn producer(cluster: &dyn Servers) -> BaseProducer {
+    // The queue has no limit, because it takes a whole input, which grows with the number of kills.
     admin::client(
         cluster,
-        &[("partitioner", "murmur2"), ("enable.idempotence", "true"), ("queue.buffering.max.messages", "1000000")],
+        &[("partitioner", "murmur2"), ("enable.idempotence", "true"), ("queue.buffering.max.messages", "0")],
     )
 }
 

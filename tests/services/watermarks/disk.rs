@@ -45,7 +45,8 @@ pub(crate) fn state_on_disk_survives_kills_and_corruption_on_apache_kafka() {
 fn kill_loop(project: &Project, cluster: &dyn Servers) {
     let kills = number("TOPOLOGY_TEST_KILLS", 4);
     project.apply(cluster);
-    let hours = 2 * i64::try_from(kills).expect("the count fits");
+    // The instances process less than an hour of input between two kills, so the backlog outlasts the kills.
+    let hours = 4 + i64::try_from(kills).expect("the count fits");
     let input = Input::generate(hours * HOUR, SECOND, 4000).closed();
     write(&producer(cluster), &input);
 
