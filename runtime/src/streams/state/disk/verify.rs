@@ -1,7 +1,7 @@
 //! Verifies the two checksums that `lsm-tree` writes but does not check before it uses the data.
 //!
 //! A flipped bit in a tree's file list could omit a file. A flipped bit in a file's table of contents could abort the
-//! process with a huge allocation. This module relies on the file format of the pinned `lsm-tree` version.
+//! process with a huge allocation. This module relies on the file format of the versions in `Cargo.toml`.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, SeekFrom};
