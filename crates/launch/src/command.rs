@@ -5,24 +5,22 @@
 
 use std::collections::VecDeque;
 use std::ffi::{OsStr, OsString};
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
-use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
-use std::time::Duration;
 
-use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::sync::{mpsc, watch};
 
 use crate::Error;
+use crate::pipe::Pipe;
 use crate::proc::group::Group;
 use crate::proc::identity::{RUN_VARIABLE, RunId};
 use crate::supervisor::describe_exit;
 
 /// How many trailing output lines an [`Outcome`] retains.
 const RETAINED_LINES: usize = 30;
-/// How long an empty pipe may stay open after the helper has exited.
-const EOF_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A builder for a helper process.
 pub struct Helper {
@@ -136,8 +134,8 @@ impl Helper {
         let (sender, mut receiver) = mpsc::channel(256);
         let (running, exit) = watch::channel(());
         if let Some((output, errors)) = child.stdout.take().zip(child.stderr.take()) {
-            tokio::spawn(read_lines(output, Stream::Out, sender.clone(), exit.clone()));
-            tokio::spawn(read_lines(errors, Stream::Error, sender, exit));
+            tokio::spawn(read_lines(Pipe::new(output, exit.clone()), Stream::Out, sender.clone()));
+            tokio::spawn(read_lines(Pipe::new(errors, exit), Stream::Error, sender));
         }
         let mut lines = VecDeque::with_capacity(RETAINED_LINES);
         let mut keep = |stream, line: String| {
@@ -171,39 +169,28 @@ impl Helper {
 }
 
 /// Sends each non-empty line to `lines`. A carriage return also ends a line, so each update of a progress bar is sent.
-///
-/// `exit` closes when the helper has exited. Everything that is in the pipe is still read, however long that takes.
 async fn read_lines(
-    pipe: impl AsyncRead + Unpin,
+    mut pipe: Pipe<impl AsyncRead + AsFd + Unpin>,
     stream: Stream,
     lines: mpsc::Sender<(Stream, String)>,
-    mut exit: watch::Receiver<()>,
 ) {
-    let mut reader = BufReader::new(pipe);
-    let mut line = Vec::new();
-    let mut timeout = pin!(async {
-        exit.changed().await.ok();
-        tokio::time::sleep(EOF_TIMEOUT).await;
-    });
+    let is_end = |byte: &u8| matches!(byte, b'\n' | b'\r');
+    let mut unsent = Vec::new();
     loop {
-        let bytes = tokio::select! {
-            biased;
-            bytes = reader.fill_buf() => bytes.unwrap_or_default(),
-            () = &mut timeout => &[],
+        let bytes = pipe.read().await;
+        let complete = match bytes.iter().rposition(is_end) {
+            Some(last) => unsent.len() + last + 1,
+            None if bytes.is_empty() => unsent.len(),
+            None => 0,
         };
-        let is_eof = bytes.is_empty();
-        let end = bytes.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
-        let length = end.unwrap_or(bytes.len());
-        line.extend_from_slice(&bytes[..length]);
-        reader.consume(length + usize::from(end.is_some()));
-        if (end.is_some() || is_eof) && !line.is_empty() {
-            let text = String::from_utf8_lossy(&line).into_owned();
-            line.clear();
-            if lines.send((stream, text)).await.is_err() {
+        unsent.extend_from_slice(bytes);
+        for line in unsent[..complete].split(is_end).filter(|line| !line.is_empty()) {
+            if lines.send((stream, String::from_utf8_lossy(line).into_owned())).await.is_err() {
                 return;
             }
         }
-        if is_eof {
+        unsent.drain(..complete);
+        if bytes.is_empty() {
             return;
         }
     }

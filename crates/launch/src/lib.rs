@@ -57,6 +57,7 @@ pub mod java;
 pub mod kafka;
 pub mod lock;
 pub mod logs;
+mod pipe;
 mod port_conflict;
 pub mod ports;
 mod probe;

@@ -1,61 +1,54 @@
 //! Copies a process's output to its log file and to the event subscribers.
 
-use std::time::Duration;
+use std::os::fd::AsFd;
 
-use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::io::AsyncRead;
 use tokio::process::Child;
-use tokio::sync::broadcast;
-use tokio::task::JoinHandle;
+use tokio::sync::{broadcast, watch};
+use tokio::task::JoinSet;
 
 use super::{Event, Stream};
 use crate::logs::Sink;
+use crate::pipe::Pipe;
 
 /// Longer lines are split, so that output without newlines cannot exhaust memory.
 const MAX_LINE: usize = 64 << 10;
 
-/// How long to wait for the remaining output of an exited process, whose pipes another process may still hold open.
-const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// The tasks that read the stdout and stderr of one child process. They finish at EOF, and are aborted on drop.
+/// The tasks that read the stdout and stderr of one child process. They are aborted on drop.
 #[derive(Debug)]
 pub(crate) struct Pumps {
-    tasks: Vec<JoinHandle<()>>,
+    tasks: JoinSet<()>,
+    running: watch::Sender<()>,
 }
 
 impl Pumps {
     pub(crate) fn start(child: &mut Child, sink: &Sink, events: &broadcast::Sender<Event>) -> Self {
-        let out = child.stdout.take().map(|pipe| tokio::spawn(pump(pipe, Stream::Out, sink.clone(), events.clone())));
-        let error =
-            child.stderr.take().map(|pipe| tokio::spawn(pump(pipe, Stream::Error, sink.clone(), events.clone())));
-        Self { tasks: out.into_iter().chain(error).collect() }
-    }
-
-    /// Waits for the rest of the output.
-    pub(crate) async fn finish(mut self) {
-        let rest = async {
-            for task in &mut self.tasks {
-                drop(task.await);
-            }
-        };
-        drop(tokio::time::timeout(DRAIN_TIMEOUT, rest).await);
-    }
-}
-
-impl Drop for Pumps {
-    fn drop(&mut self) {
-        for task in &self.tasks {
-            task.abort();
+        let (mut tasks, (running, exit)) = (JoinSet::new(), watch::channel(()));
+        if let Some((output, errors)) = child.stdout.take().zip(child.stderr.take()) {
+            tasks.spawn(pump(Pipe::new(output, exit.clone()), Stream::Out, sink.clone(), events.clone()));
+            tasks.spawn(pump(Pipe::new(errors, exit), Stream::Error, sink.clone(), events.clone()));
         }
+        Self { tasks, running }
+    }
+
+    /// Waits for the rest of the output, once the process has exited.
+    pub(crate) async fn finish(mut self) {
+        drop(self.running);
+        while self.tasks.join_next().await.is_some() {}
     }
 }
 
-async fn pump(mut pipe: impl AsyncRead + Unpin, stream: Stream, sink: Sink, events: broadcast::Sender<Event>) {
+async fn pump(
+    mut pipe: Pipe<impl AsyncRead + AsFd + Unpin>,
+    stream: Stream,
+    sink: Sink,
+    events: broadcast::Sender<Event>,
+) {
     let mut lines = Lines::default();
-    let mut buffer = vec![0; 16 << 10];
     let mut disk_works = true;
     loop {
-        let count = pipe.read(&mut buffer).await.unwrap_or(0);
-        let complete = if count == 0 { lines.finish() } else { lines.feed(&buffer[..count]) };
+        let bytes = pipe.read().await;
+        let complete = if bytes.is_empty() { lines.finish() } else { lines.feed(bytes) };
         if !complete.is_empty() {
             let written = sink.write(&complete);
             if let Err(error) = &written
@@ -70,7 +63,7 @@ async fn pump(mut pipe: impl AsyncRead + Unpin, stream: Stream, sink: Sink, even
         for line in complete {
             drop(events.send(Event::Log { name: sink.name().to_owned(), stream, line }));
         }
-        if count == 0 {
+        if bytes.is_empty() {
             return;
         }
     }

@@ -232,6 +232,29 @@ async fn grandchildren_are_killed_whether_the_parent_stops_or_crashes() {
 }
 
 #[tokio::test]
+#[cfg(target_os = "linux")]
+async fn all_output_precedes_the_exit_although_a_daemon_keeps_the_pipes() {
+    let mut fixture = Fixture::new().await;
+    let mut spec = shell("job", "setsid -w sh -c 'sleep 1000 & echo $!'; seq 200; printf last");
+    spec.restart = Restart::Never;
+    fixture.supervisor.reconcile(vec![spec], Others::Keep).await.unwrap();
+    let daemon = fixture.wait_pid("job").await;
+    let mut lines = Vec::new();
+    let exit = fixture.wait(|event| match event {
+        Event::Log { line, .. } => {
+            lines.push(line);
+            None
+        }
+        Event::State { new: Phase::Exited, .. } => Some(()),
+        _ => None,
+    });
+    exit.await;
+    let was_alive = daemon.is_alive();
+    std::process::Command::new("sh").args(["-c", &format!("kill {}", daemon.pid)]).status().unwrap();
+    assert_eq!((was_alive, lines.len(), lines.last().unwrap().as_str()), (true, 201, "last"));
+}
+
+#[tokio::test]
 async fn dropping_the_supervisor_kills_its_processes() {
     let mut fixture = Fixture::new().await;
     fixture.up(vec![sleeper("service", &[])]).await;
@@ -404,6 +427,15 @@ async fn a_slow_reader_gets_all_output_of_a_helper_whose_daemon_keeps_the_pipes(
     };
     let outcome = helper.run(slowly).await.unwrap();
     assert_eq!((count, outcome.lines.last().unwrap().as_str()), (5001, "last"));
+}
+
+#[tokio::test]
+async fn a_helper_ends_although_its_daemon_never_stops_writing() {
+    let helper = Helper::new("sh", &RunId::new().unwrap()).args(["-c", "yes 'a line of the daemon' & echo last >&2"]);
+    let mut errors = Vec::new();
+    let run = helper.run(|_, line: &str| errors.extend((!line.contains("daemon")).then(|| line.to_owned())));
+    tokio::time::timeout(TIMEOUT, run).await.expect("the helper ends").unwrap();
+    assert!(errors.contains(&"last".to_owned()), "{errors:?}");
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use super::Layered;
 pub(super) const CRATE: Layered = Layered {
     source: "crates/launch/src",
     layers: &[
-        &["Progress", "port_conflict", "probe"],
+        &["Progress", "pipe", "port_conflict", "probe"],
         &["Error", "error", "spec"],
         &["folder", "proc", "version"],
         &["logs", "ports", "socket", "state"],
