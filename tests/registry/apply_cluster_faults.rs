@@ -53,7 +53,7 @@ pub(crate) async fn apply(connection: &Connection, plan: &Plan) -> Result<provis
 
 /// Plans and applies until the plan is empty, and returns the observed state.
 pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observed {
-    let deadline = Instant::now() + Duration::from_mins(1);
+    let start = Instant::now();
     loop {
         // A request that timed out may still take effect, so a plan that is made in the meantime may fail.
         let last = match plan(connection, desired).await {
@@ -65,7 +65,7 @@ pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observ
             Ok((_, plan)) => format!("{plan:?}: {:?}", apply(connection, &plan).await),
             Err(error) => error.to_string(),
         };
-        assert!(Instant::now() < deadline, "the plan never becomes empty: {last}");
+        assert!(!topology_tests::poll::is_overdue(start, Duration::from_mins(1)), "the plan never becomes empty: {last}");
     }
 }
 

@@ -117,9 +117,9 @@ fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {
     consumer.assign(&log).expect("a partition can be assigned");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let mut records = Vec::new();
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let start = Instant::now();
     loop {
-        assert!(Instant::now() < deadline, "timed out before the end of the log");
+        assert!(!topology_tests::poll::is_overdue(start, Duration::from_secs(20)), "timed out before the end of the log");
         match consumer.poll(Duration::from_millis(200)) {
             Some(Ok(record)) => records.push((text(record.key().unwrap_or_default()), record.payload().map(text))),
             Some(Err(KafkaError::PartitionEOF(_))) => return records,

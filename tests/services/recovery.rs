@@ -14,6 +14,8 @@ use crate::load::Load;
 use crate::process::Service;
 use crate::{admin, counts};
 
+/// The longest shutdown that the manual allows.
+const SHUTDOWN_LIMIT: Duration = Duration::from_secs(20);
 const REPLACED: &str = "the transactional producer has failed and is replaced";
 
 /// Runs a copier under load while `disrupt` injects faults, and asserts that it copies each record once.
@@ -122,7 +124,7 @@ pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
     for service in &mut services {
         assert_eq!(service.wait_exit(), 0, "{}", service.output());
     }
-    assert!(start_time.elapsed() < Duration::from_secs(20), "{:?}", start_time.elapsed());
+    poll::assert_within(start_time, SHUTDOWN_LIMIT);
 }
 
 pub(crate) fn a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lost_record() {
@@ -135,7 +137,7 @@ pub(crate) fn a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lo
     let start_time = Instant::now();
     blocker.signal(Signal::TERM);
     assert_eq!(blocker.wait_exit(), 1);
-    assert!(start_time.elapsed() < Duration::from_secs(22), "{:?}", start_time.elapsed());
+    poll::assert_within(start_time, SHUTDOWN_LIMIT);
     blocker.wait_for("error: 1 records were not acknowledged", 1);
 }
 

@@ -45,7 +45,7 @@ pub(crate) fn new_partitions_are_consumed_and_count_in_the_lag(cluster: &dyn Ser
     admin::write(cluster, "orders", 1, &["wait", "second", "third"]);
     let start_time = Instant::now();
     reader.ready_until("the lag includes the new partition", |ready| ready["lag"] == 3);
-    assert!(start_time.elapsed() < DISCOVERY_TIMEOUT, "{:?}", start_time.elapsed());
+    poll::assert_within(start_time, DISCOVERY_TIMEOUT);
     let metrics = reader.get("/metrics").expect("the service responds");
     assert!(metrics.contains("topology_consumer_lag{topic=\"orders\",partition=\"1\"} 3"), "{metrics}");
     gate.open();

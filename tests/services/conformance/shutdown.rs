@@ -7,6 +7,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rustix::process::Signal;
 use serde_json::json;
 use topology_tests::binary::assert_contains;
+use topology_tests::poll;
 
 use super::metrics;
 use super::subject::Subject;
@@ -111,6 +112,6 @@ fn expect_stuck(system: &System, service: &Service, offset: i64) {
 fn stop_in_time(system: &System, service: Service, stuck_offset: i64) {
     let start = Instant::now();
     let log = service.stop();
-    assert!(start.elapsed() < Duration::from_secs(30), "{:?}", start.elapsed());
+    poll::assert_within(start, Duration::from_secs(28));
     assert_eq!(system.committed("jobs", 1).0, stuck_offset, "{log}");
 }

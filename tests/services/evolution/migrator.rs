@@ -216,7 +216,7 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     let migration = Service::start_command(command.args(["admin", "migrate", "--yes"]), &cluster, &variables);
     let started = Instant::now();
     while end() == before {
-        assert!(started.elapsed() < Duration::from_mins(2), "{}", migration.output());
+        assert!(!poll::is_overdue(started, Duration::from_mins(2)), "{}", migration.output());
     }
     migration.kill();
     fleet.resume(1);
