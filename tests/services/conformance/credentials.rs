@@ -54,6 +54,8 @@ pub(super) fn credentials_rotate_without_a_restart(subject: Subject) {
         exchange(system, &services, 2);
         let log = services.stop();
         assert!(!log.contains("eyJ") && !log.contains("PRIVATE KEY"), "{log}");
+        // Python lists its threads at the end. A client that still connects would crash the exit now and then.
+        assert!(!log.lines().any(|line| line.contains("remaining threads") && line.contains("consumer")), "{log}");
         for topic in ["results", "notes"] {
             let mut values = admin::committed_values(system, topic);
             values.dedup();

@@ -63,6 +63,8 @@ class Member:
         self._consumers = cluster.clients(confluent_kafka.Consumer, properties, self._on_statistics)
         self._consumer = self._consumers.create()
         self._successor: confluent_kafka.Consumer | None = None
+        self._closing: list[threading.Thread] = []
+        """The threads that close replaced clients."""
         self._topic_ids: dict[str, bytes] = {}
         """The ids of the topics that the client reads."""
 
@@ -122,6 +124,9 @@ class Member:
             self._settle(self._worker.partitions.values(), self._process.stopping_since)
             self._worker.partitions = {}
             self._consumer.close()
+            # OpenSSL frees its state when the process exits, and so crashes a client that is still connecting.
+            for thread in self._closing:
+                thread.join(max(0, self._process.stopping_since + FLUSH_TIMEOUT - time.monotonic()))
         except BaseException as error:
             self._process.fail(error)
         finally:
@@ -215,6 +220,7 @@ class Member:
         closing = threading.Thread(target=_close, args=(self._consumer,), name="old-consumer", daemon=True)
         self._consumer, self._successor, self._statistics = self._successor, None, None
         closing.start()
+        self._closing = [closing, *(thread for thread in self._closing if thread.is_alive())]
         closing.join(_LEAVE_TIMEOUT)
 
     def _distribute(self, records: list[Record]) -> None:
