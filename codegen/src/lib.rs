@@ -26,7 +26,6 @@ mod api;
 pub mod compare;
 mod render;
 mod generation;
-#[cfg(not(without_facade))]
 mod facade;
 
 /// For the crates of this workspace. It may change in any release.
@@ -46,6 +45,5 @@ pub mod internal {
     pub use crate::generation::{generate, is_rust_project};
 }
 
-#[cfg(not(without_facade))]
 pub use facade::*;
 pub use file::{File, Options, Ownership};

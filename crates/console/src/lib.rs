@@ -52,7 +52,6 @@ mod assets;
 mod routes;
 mod mount;
 mod server;
-#[cfg(not(without_facade))]
 mod facade;
 
 /// For the crates of this workspace. It may change in any release.
@@ -70,6 +69,5 @@ pub use access::Access;
 pub use acls::{AclReport, ClusterAcls};
 pub use action::{Action, Actor, ConnectorAction};
 pub use external_url::ExternalUrl;
-#[cfg(not(without_facade))]
 pub use facade::*;
 pub use monitoring::{Apply, SchemaField, SchemaFields, connectors, messages, omission, search};

@@ -27,7 +27,6 @@ mod name;
 pub mod shell;
 mod text;
 mod deployment;
-#[cfg(not(without_facade))]
 mod facade;
 
 /// For the crates of this workspace. It may change in any release.
@@ -50,7 +49,6 @@ pub mod internal {
 use topology::name::{PrincipalName, ServiceName};
 
 pub use self::console::Console;
-#[cfg(not(without_facade))]
 pub use self::facade::*;
 pub use self::image::ImagePattern;
 pub use self::upgrade::Upgrade;

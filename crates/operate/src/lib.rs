@@ -59,11 +59,9 @@ mod operations {
 }
 #[doc(hidden)]
 pub mod internal;
-#[cfg(not(without_facade))]
 mod facade;
 mod aliases;
 
-#[cfg(not(without_facade))]
 pub use facade::*;
 
 /// The `format_version` of every JSON report.

@@ -18,7 +18,6 @@ pub mod desired {
     pub use schema::compatibility::Level;
 
     pub use crate::api::aliases::desired::*;
-    #[cfg(not(without_facade))]
     pub use crate::facade::state::{ConnectorRules, Desired};
     pub use crate::resource::acl::model::DesiredAcl;
     pub use crate::resource::connector::model::DesiredConnector;
@@ -35,7 +34,6 @@ pub mod desired {
 pub mod observed {
     pub use crate::api::aliases::observed::*;
     pub use crate::client::registry::wire::Verdict;
-    #[cfg(not(without_facade))]
     pub use crate::facade::state::{Observed, ObservedAuthorizer};
     pub use crate::model::reply::Reply;
     pub use crate::monitor::lag::{GroupMember, GroupStatus, PartitionLag};
@@ -57,7 +55,6 @@ pub mod observed {
 /// The ownership records of a cluster, which say which manifest created or adopted each resource.
 pub mod claims {
     pub use crate::client::cluster::ownership_log::CLAIMS_TOPIC;
-    #[cfg(not(without_facade))]
     pub use crate::facade::claims::{ClaimLog, Claims};
     pub use crate::resource::ownership::external::ExternalUse;
     pub use crate::resource::ownership::{Claim, Claimant, Deletion};
@@ -89,7 +86,6 @@ pub mod registry {
 
 /// A blocking client for the REST API of Kafka Connect.
 pub mod connect {
-    #[cfg(not(without_facade))]
     pub use crate::facade::reads::owner;
     pub use crate::resource::connector::client::ConnectClient;
     pub use crate::resource::connector::risk::reset_risk;
@@ -97,7 +93,6 @@ pub mod connect {
 }
 
 /// Reads the current state of the cluster and the registry in bulk.
-#[cfg(not(without_facade))]
 pub mod observe {
     pub use crate::facade::reads::{
         everything, observe, observe_run, observe_with_claims, ownership_records, placement, replicas,
@@ -105,7 +100,6 @@ pub mod observe {
 }
 
 /// Checks declared schemas for compatibility with the registered versions, without sending requests.
-#[cfg(not(without_facade))]
 pub mod contracts {
     pub use crate::facade::plans::{check, deployment_orders, diagnostics};
 }
@@ -133,7 +127,6 @@ pub mod plan {
     pub use crate::engine::ownership::handover::Adoption;
     pub use crate::engine::plan::stakes::{Stake, Unreviewed};
     pub use crate::engine::plan::{Counts, FORMAT_VERSION, Plan};
-    #[cfg(not(without_facade))]
     pub use crate::facade::plans::{
         adopt, cancel, check_external_schemas, elect, plan, plan_with_claims, reassign, release, release_external, undo,
     };
@@ -157,14 +150,12 @@ pub mod drift {
     pub use crate::engine::drift::accept::Acceptance;
     pub use crate::engine::drift::unreadable::Unreadable;
     pub use crate::engine::drift::{Drift, Drifted};
-    #[cfg(not(without_facade))]
     pub use crate::facade::reads::{accept, drift};
     pub use crate::model::drift::Fate;
 }
 
 /// Checks the credentials, the brokers, the ACLs and the registry of a connection, without changing anything.
 pub mod doctor {
-    #[cfg(not(without_facade))]
     pub use crate::facade::reads::diagnose;
     pub use crate::model::check::{Check, CheckStatus};
 }
@@ -255,7 +246,6 @@ pub mod internal {
     pub use crate::engine::render::plan_in_full;
     pub use crate::engine::runs::revisions::{History, ancestry, history, last_applied, revision_risk};
     pub use crate::engine::undo::undo;
-    #[cfg(not(without_facade))]
     pub use crate::facade::state::bridge;
     pub use crate::model::packing::SharedMap;
     pub use crate::model::revision::{Ancestry, CommitId, Relation, Revision};

@@ -22,7 +22,6 @@ mod resource;
 mod engine;
 mod monitor;
 mod backup;
-#[cfg(not(without_facade))]
 mod facade;
 mod api;
 
@@ -39,7 +38,6 @@ pub use api::status::{group_lag, groups, logs, probe, reach, silent, subscriptio
 pub use api::*;
 pub use client::target::{Target, cluster_id};
 pub use engine::plan::measure::{measure, note_replaced_throttles};
-#[cfg(not(without_facade))]
 pub use facade::root::*;
 pub use monitor::lag::subscription::Subscription;
 pub use monitor::poller::ClusterPoller;

@@ -108,7 +108,6 @@ pub use environment::{
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
-#[cfg(not(without_facade))]
 pub(crate) use expressions::mapped;
 pub(crate) use failure::DEFAULT_MAX_MESSAGE_BYTES;
 pub(crate) use failure::format_duration;

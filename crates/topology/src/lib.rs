@@ -119,7 +119,6 @@ pub mod internal {
 
     pub use crate::causes::by_cause;
     pub use crate::check::{check, check_on, check_without_levels};
-    #[cfg(not(without_facade))]
     pub use crate::facade::bridge;
     pub use crate::levels::{as_configured, denies_any, is_denied, with_levels};
     pub use crate::lint::lint;
@@ -128,7 +127,6 @@ pub mod internal {
     pub use crate::upgrade::{KeptDefault, Upgrade, UpgradeError, upgrade};
 }
 
-#[cfg(not(without_facade))]
 mod facade;
 mod shared;
 
@@ -136,7 +134,6 @@ mod shared;
 mod testing;
 
 pub use diagnostic::{Diagnostic, Severity};
-#[cfg(not(without_facade))]
 pub use facade::public::*;
 pub use lint::UPDATES_AS_RECORDS;
 pub use rule::POLICY_VIOLATION;

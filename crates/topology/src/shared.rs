@@ -4,25 +4,8 @@
 
 use std::sync::Arc;
 
-#[cfg(not(without_facade))]
 pub use crate::facade::public::Topology as SharedTopology;
 use crate::internal::ir::Topology;
-
-/// A topology of which the CLI and other programs agree on the type.
-#[cfg(without_facade)]
-#[derive(Debug)]
-pub struct SharedTopology(Arc<Topology>);
-
-#[cfg(without_facade)]
-impl SharedTopology {
-    fn sealed(topology: Arc<Topology>) -> Self {
-        Self(topology)
-    }
-
-    fn lasting_model(&self) -> &Arc<Topology> {
-        &self.0
-    }
-}
 
 /// Wraps the IR. Only [`unshare`] can read the result, so it must not reach another program.
 pub fn share(topology: Arc<Topology>) -> Arc<SharedTopology> {

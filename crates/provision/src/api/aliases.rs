@@ -3,7 +3,6 @@
 use crate::model::reply::Reply;
 
 pub(super) mod root {
-    #[cfg(not(without_facade))]
     #[doc(hidden)]
     pub use crate::facade::reads::recreate_topics as make_anew;
     #[doc(hidden)]

@@ -78,7 +78,6 @@ impl Processor {
 }
 
 impl Schedule<'_> {
-    #[cfg(not(without_facade))]
     pub(crate) fn into_owned(self) -> Schedule<'static> {
         let Self { processor, ranks, lookups, subscriptions } = self;
         Schedule { processor: Cow::Owned(processor.into_owned()), ranks, lookups, subscriptions }
