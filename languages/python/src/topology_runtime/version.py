@@ -1,6 +1,6 @@
 """Checks that this runtime can run a generated package. Packages of every version call `require`."""
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"
 
 
 def require(package: str, generator: str) -> None:

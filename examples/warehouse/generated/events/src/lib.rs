@@ -43,9 +43,9 @@ const _: () = {
     const RUNTIME_VERSION: (u32, u32, u32) = (0, 0, 0);
     {
         use ::topology_codec::*;
-        let ((0, 4, 0..) | (0, 5.., _) | (1.., _, _)) = RUNTIME_VERSION else {
+        let ((0, 5, 0..) | (0, 6.., _) | (1.., _, _)) = RUNTIME_VERSION else {
             panic!(
-                "this crate needs topology-runtime and topology-codec 0.4.0 or later; select such a version with `runtime` in topology.yaml, and run `topology generate`"
+                "this crate needs topology-runtime and topology-codec 0.5.0 or later; select such a version with `runtime` in topology.yaml, and run `topology generate`"
             )
         };
     }

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 /** The checks that a generated library runs when it is loaded. Applications do not use this class. */
 public final class Versions {
     /** The version of the {@code topology} CLI that has this runtime. */
-    static final String RUNTIME = "0.4.0";
+    static final String RUNTIME = "0.5.0";
 
     private static final AtomicBoolean IS_CHECKED = new AtomicBoolean();
     private static final Dependency KAFKA =

@@ -11,7 +11,7 @@ import topology.runtime.Versions;
 /** The topics of the manifest, with the formats of their keys and values. */
 public final class Topics {
     static {
-        Versions.require("fraud", "0.4.0");
+        Versions.require("fraud", "0.5.0");
     }
 
     /** Each payment, keyed by card. */
