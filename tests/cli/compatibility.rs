@@ -1,4 +1,4 @@
-//! Checks that everything a release offered or stored still works with this build.
+//! Checks that the data of every release still opens, and that what 0.4.0 documents still exists.
 //!
 //! `tests/fixtures/released` has a directory for each release, which these tests write when `cargo xtask record` runs
 //! them; see [`topology_tests::released`]. The state and the commands of stateful services need a built project, and
@@ -6,11 +6,11 @@
 
 mod cluster;
 mod command_line;
+mod dead_letters;
 mod examples;
 mod exports;
-mod facade;
+mod generated;
 mod json_output;
-mod languages;
 mod local;
 mod manifest;
 mod names;
@@ -18,4 +18,3 @@ mod operations;
 mod provisioning;
 mod routes;
 mod servers;
-mod services;

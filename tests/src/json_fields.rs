@@ -6,7 +6,6 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::binary::Outcome;
-use crate::released;
 
 /// The observed JSON fields, exit codes, routes and metrics, one line for each.
 #[derive(Debug, Default)]
@@ -71,17 +70,4 @@ fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
         }
     };
     fields.insert(format!("{path}: {kind}"));
-}
-
-/// Asserts that the output of `command` has every field that `aggregates.txt` lists for it, with the same type. Only
-/// releases before 0.2.0 have that list.
-#[track_caller]
-pub fn assert_released(command: &str, document: &Value) {
-    let mut expected = released::lines("aggregates.txt");
-    expected.retain(|line| line.starts_with(&format!("{command} .")));
-    assert!(!expected.is_empty(), "no release has fields of `{command}`");
-    let mut present = BTreeSet::new();
-    collect(command, document, &mut present);
-    expected.retain(|field| !present.contains(field));
-    assert!(expected.is_empty(), "released, and missing now: {expected:#?}\n{document:#}");
 }

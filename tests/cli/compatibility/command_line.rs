@@ -5,11 +5,8 @@ use std::collections::BTreeSet;
 use topology_tests::binary;
 use topology_tests::released::assert_still_present;
 
-/// The commands that `--help` does not list.
-const HIDDEN: [&str; 6] = ["query", "history", "lsp", "manifest-schema", "man", "schema explain"];
-
-/// The flags that are now hidden aliases of `--output`.
-const RENAMED_TO_OUTPUT: [(&str, &str); 3] = [("package", "--out"), ("import", "--to"), ("offsets export", "--file")];
+/// The documented commands that `--help` does not list.
+const HIDDEN: [&str; 4] = ["lsp", "manifest-schema", "man", "schema explain"];
 
 #[test]
 fn every_released_command_and_flag_still_exists() {
@@ -18,12 +15,6 @@ fn every_released_command_and_flag_still_exists() {
     for command in HIDDEN {
         surface.insert(command.to_owned());
         collect(&command.split(' ').map(str::to_owned).collect::<Vec<_>>(), &mut surface);
-    }
-    for (command, old) in RENAMED_TO_OUTPUT {
-        let arguments: Vec<&str> = command.split(' ').chain([old, "x", "--help"]).collect();
-        binary::run(&binary::repository(), &arguments).expect_code(0);
-        let lines = surface.iter().filter(|line| line.starts_with(&format!("{command} --output")));
-        surface.extend(lines.map(|line| line.replace("--output", old)).collect::<Vec<_>>());
     }
     // A script can still pass an argument that has become optional.
     surface

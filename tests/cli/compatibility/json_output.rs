@@ -66,6 +66,9 @@ fn every_released_field_and_exit_code_still_exists() {
 
 #[test]
 fn every_released_command_with_json_output_has_recorded_fields() {
+    if released::is_recording() {
+        return;
+    }
     let lists = ["documents.txt", "operations.txt", "provisioning.txt", "processors.txt", "tests.txt"];
     let fields: Vec<String> = lists.into_iter().flat_map(released::lines).collect();
     let surface = released::lines("surface.txt");

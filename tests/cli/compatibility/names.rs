@@ -54,9 +54,12 @@ fn routes(source: &str) -> impl Iterator<Item = &str> {
     source.split(".route(").filter_map(|call| call.trim_start().strip_prefix('"')?.split('"').next())
 }
 
-/// The concatenated text files under `path`, without tests and development tools.
+/// The concatenated text files under `path`, without tests, development tools and aliases.
 fn text(path: &Path) -> String {
-    if path.file_stem().is_some_and(|stem| stem == "tests" || stem == "xtask" || stem == "benches" || stem == "Cargo") {
+    if path
+        .file_stem()
+        .is_some_and(|stem| ["tests", "xtask", "benches", "Cargo", "aliases"].iter().any(|name| stem == *name))
+    {
         return String::new();
     }
     if let Ok(entries) = fs::read_dir(path) {

@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
-use rdkafka::message::{Header, OwnedHeaders};
-use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use topology_tests::admin::block_on;
 use topology_tests::cluster::Cluster;
 use topology_tests::console::Console;
 use topology_tests::json_fields::JsonSurface;
 use topology_tests::{binary, project, released};
 
+use super::dead_letters;
 use super::servers::{start_cluster, start_registry};
 
 const MANIFEST: &str = r"
@@ -46,9 +44,11 @@ const STRIMZI: &str = "\
 ";
 
 /// Commands that connect to the cluster, in the order in which they run.
-const ONLINE: [&str; 13] = [
+const ONLINE: [&str; 15] = [
     r#"topic produce orders --key o-1 --header source=till {"id":"o-1"} {"id":"o-2"}"#,
     "topic tail orders --from earliest --until-end",
+    "topic list",
+    "topic describe orders",
     "topic reassignments",
     "offsets reset billing --to latest",
     "offsets show",
@@ -69,7 +69,7 @@ const OFFLINE: [&str; 6] = [
     "cost",
     "export asyncapi",
     "graph",
-    "import --from strimzi strimzi.yaml --to ../imported",
+    "import --from strimzi strimzi.yaml --output ../imported",
 ];
 
 /// The console's routes for `GET`.
@@ -92,7 +92,7 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
     let registry = start_registry(&cluster, "_schemas");
     let live = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
     binary::run(&shop, &[&["apply", "--yes"], &live[..]].concat()).expect_code(0);
-    write_dead_letter(&cluster);
+    dead_letters::write(&cluster, "billing", 1);
     delete_topic(&cluster, "notes");
 
     let mut fields = JsonSurface::default();
@@ -107,27 +107,6 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
 
     let console = Console::start(&shop, &live, &[]);
     released::assert_eventually_present("console.txt", || surface(&console));
-}
-
-/// Writes a record with the headers that a service gives a dead letter.
-fn write_dead_letter(cluster: &Cluster) {
-    let headers = [
-        ("topology-topic", "orders"),
-        ("topology-partition", "0"),
-        ("topology-offset", "0"),
-        ("topology-timestamp", "1767225600000"),
-        ("topology-tries", "1"),
-        ("topology-kind", "poison"),
-        ("topology-error", "not Avro"),
-        ("topology-service", "billing"),
-        ("topology-failed-at", "1767225601000"),
-    ];
-    let headers =
-        headers.iter().fold(OwnedHeaders::new(), |all, &(key, value)| all.insert(Header { key, value: Some(value) }));
-    let producer: BaseProducer = cluster.client_config().create().expect("a valid client config");
-    let record = BaseRecord::to("shop-billing-dead-letters").key("o-1").payload("tea").headers(headers);
-    producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
-    producer.flush(Duration::from_secs(20)).expect("the cluster responds");
 }
 
 /// Deletes a topic directly, so that `drift` has something to report.

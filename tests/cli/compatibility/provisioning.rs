@@ -54,7 +54,7 @@ fn record(folder: &Path) {
         "apply --yes",
         PRODUCE,
         "offsets reset billing --to latest",
-        "offsets export --file offsets.json",
+        "offsets export --output offsets.json",
         "offsets reset billing --to earliest",
         &format!("registry export --registry-url {} backup", site.registry.url),
     ] {
@@ -111,7 +111,7 @@ fn provisioning_and_connectors_keep_their_released_fields() {
     run("plan", "");
     run("apply", "--yes");
     run("runs show", &site.newest_run());
-    for command in [PRODUCE, "offsets reset billing --to latest", "offsets export --file offsets.json"] {
+    for command in [PRODUCE, "offsets reset billing --to latest", "offsets export --output offsets.json"] {
         site.expect(command, 0, &[]);
     }
     run("offsets import", "--file offsets.json");

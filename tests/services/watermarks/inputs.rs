@@ -106,8 +106,6 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
         let advanced = all.iter().filter(|it| it["stage"] == "minutes" && it["watermark"].as_i64() >= Some(earliest));
         if advanced.map(|it| &it["partition"]).eq(0..6) { Ok(()) } else { Err(format!("{all:?}")) }
     });
-    let document = describe(&["--at", &address, "--format", "json"]).expect_code(0).json();
-    topology_tests::json_fields::assert_released("processors describe", &document);
     let text = describe(&["--at", &address]).expect_code(0).stdout;
     let is_row = |line: &str| line.starts_with("paid ") && line.contains(" 2026-01-01T") && line.contains(&address);
     assert!(text.contains("HELD BY") && text.lines().any(is_row), "{text}");

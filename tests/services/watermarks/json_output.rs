@@ -28,7 +28,7 @@ pub(crate) fn released_fields_and_metrics_still_exist() {
     };
     let servers = format!("--bootstrap-servers {}", cluster.servers());
     let address = |service: &Service| service.address().expect("the service listens");
-    run(&mut fields, "query points state ada", &format!("--at {}", address(&points)));
+    run(&mut fields, "processors query points state ada", &format!("--at {}", address(&points)));
     released::assert_eventually_present("service.txt", || {
         let mut fields = JsonSurface::default();
         fields.get("service", &format!("http://{}", address(&tally)), "/health /ready /metrics /state /state/minutes");
@@ -41,7 +41,7 @@ pub(crate) fn released_fields_and_metrics_still_exist() {
     // These commands build the services, and run them from the target directory.
     let _lock = project::build_lock();
     for (name, flags) in [
-        ("history points ada", ""),
+        ("aggregates history points ada", ""),
         ("aggregates verify points", ""),
         ("replay tally", "--dry-run"),
         ("migrate tally", "--dry-run"),

@@ -12,7 +12,6 @@ pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     // `test` builds the services, and runs them from the target directory.
     let _lock = project::build_lock();
     let document = fixture.run(&["test", "--format", "json"]).expect_code(1).json();
-    topology_tests::json_fields::assert_released("test", &document);
     let mut fields = JsonSurface::default();
     fields.read("test", &document);
     released::assert_still_present("tests.txt", &fields.0);

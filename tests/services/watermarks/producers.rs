@@ -1,5 +1,6 @@
 //! Feeds processors from producers that batch, pause, use transactions or have a wrong clock.
 
+use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
@@ -35,10 +36,7 @@ pub(super) fn producer_with(cluster: &dyn Servers, (name, value): (&str, &str)) 
 /// The fixture `producers`, and a cluster with its topics.
 fn meters() -> (&'static Project, Cluster) {
     static SHARED: OnceLock<Project> = OnceLock::new();
-    let fixture = SHARED.get_or_init(|| {
-        let name = "services-producers";
-        Project::at(project::once(name, || build(project::fixture("producers", name), &["meters"])), "meters")
-    });
+    let fixture = SHARED.get_or_init(|| Project::at(fixture(), "meters"));
     let cluster = admin::cluster();
     fixture.apply(&cluster);
     (fixture, cluster)
@@ -62,6 +60,11 @@ fn expect_values(cluster: &Cluster, (topic, expected): (&str, &[i64]), service: 
         let found: Vec<i64> = records.iter().filter_map(|record| record.payload().map(long)).collect();
         if found.starts_with(expected) { Ok(()) } else { Err(format!("{found:?}\n{}", service.output())) }
     });
+}
+
+pub(crate) fn fixture() -> PathBuf {
+    let name = "services-producers";
+    project::once(name, || build(project::fixture("producers", name), &["meters"]))
 }
 
 pub(crate) fn batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster() {

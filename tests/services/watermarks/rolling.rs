@@ -1,15 +1,7 @@
-//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade and a leader election on
-//! Apache Kafka.
-//!
-//! The earlier release considers a partition idle after 0.3 s, so its results are correct only if records arrive in
-//! timestamp order across partitions. The producers guarantee that order while such an instance can run, and stop
-//! guaranteeing it once the last one has stopped.
-//!
-//! * [`feed`]: the producers.
-//! * [`release`]: the processor of the earlier release.
+//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade from the previous release
+//! and a leader election on Apache Kafka. [`feed`] has the producers.
 
 mod feed;
-pub(crate) mod release;
 
 use std::path::Path;
 use std::time::Duration;
@@ -25,11 +17,11 @@ use self::feed::Feed;
 use super::batch::{Input, MINUTE, Order, Payment};
 use super::producers::DECLARED_DELAY;
 use super::{Project, difference, late_records, metric, producer, rows};
-use crate::admin;
 use crate::process::Service;
+use crate::{admin, previous_release};
 
 pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kafka() {
-    let (old, new) = (&release::build("0.2.0-beta", "tally"), &Project::shared().program);
+    let (old, new) = (&previous_release::fixture().join("tally"), &Project::shared().program);
     let mut kafka = Kafka::start();
     create_replicated_topics(&kafka);
     let feed = Feed::start(&kafka);
@@ -39,25 +31,16 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
         group.wait_for_progress(&kafka, &feed);
     }
 
-    // Upgrade both instances, and then roll back the first. While one instance is down, the other owns every partition.
-    // The restarted instance therefore restores from snapshots of the other version, and then from changelog records
-    // that the remaining instance has written. The earlier release keeps all state while it runs, so the first instance
-    // restores only when the second is upgraded.
-    for (instance, program, restoring) in [(0, new, &[][..]), (1, new, &[0, 1]), (0, old, &[0])] {
+    // Upgrade both instances, roll back the first, and upgrade it again. While one instance is down, the other owns every
+    // partition. The restarted instance therefore restores from snapshots of the other version, and then from changelog
+    // records that the remaining instance has written.
+    for (instance, program) in [(0, new), (1, new), (0, old), (0, new)] {
         group.stop(instance);
         group.wait_for_progress(&kafka, &feed);
         group.start(&kafka, instance, program);
-        for instance in restoring {
-            group.wait_for_restore(*instance);
-        }
+        group.wait_for_restore(instance);
         group.wait_for_progress(&kafka, &feed);
     }
-    group.stop(0);
-    feed.run_freely();
-    // The second restart ends the upgrade. At first, only the partitions of the restarted instance get packs.
-    group.format = "auto";
-    group.start(&kafka, 0, new);
-    group.wait_for_restore(0);
     // Only a closing window can make a record late, so wait for several. Together they take longer than
     // `max_producer_delay`, before which a new instance considers no partition idle.
     for _ in 0..6 {
@@ -78,9 +61,6 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
             if found.len() >= expected.len() { Ok(()) } else { Err(difference(expected, &found) + &group.logs()) }
         });
     }
-    for instance in group.running() {
-        assert_eq!(metric(instance, "topology_records_dropped_total"), Some(0), "{}", instance.output());
-    }
     group.stop(0);
     group.stop(1);
     for (topic, expected) in &results {
@@ -93,14 +73,12 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
-    /// The format that the next instance writes. The earlier release ignores it.
-    format: &'static str,
 }
 
 impl Group {
     fn new() -> Self {
         let directories = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory can be created"));
-        Self { instances: [None, None], directories, format: "plain" }
+        Self { instances: [None, None], directories }
     }
 
     fn start(&mut self, kafka: &Kafka, instance: usize, program: &Path) {
@@ -109,7 +87,6 @@ impl Group {
             ("TOPOLOGY_INSTANCE", number.as_str()),
             ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("the path is UTF-8")),
             ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400"),
-            ("TOPOLOGY_WRITE_FORMAT", self.format),
             DECLARED_DELAY[0],
         ];
         let service = self.instances[instance].insert(Service::start_program(program, kafka, &environment));
@@ -143,9 +120,7 @@ impl Group {
         let service = self.instances[instance].as_ref().expect("the process is running");
         poll::until("state is restored from snapshots and changelogs", 60, || {
             let log = service.output();
-            // The earlier release logs the second wording.
-            let wordings = [" keys) and ", " keys from snapshots and "];
-            let mut changelog_records = wordings.iter().flat_map(|wording| log.split(*wording).skip(1));
+            let mut changelog_records = log.split(" keys) and ").skip(1);
             if changelog_records.any(|count| !count.starts_with("0 ")) { Ok(()) } else { Err(log) }
         });
     }
@@ -161,11 +136,10 @@ impl Group {
     }
 }
 
-/// The earlier release has no counter of dropped records, so a missing metric counts as 0.
 #[track_caller]
 fn assert_nothing_is_dropped(instance: &Service) {
-    let dropped = metric(instance, "topology_records_dropped_total").unwrap_or_default();
-    assert_eq!((late_records(instance), dropped), ([0, 0], 0), "{}", instance.output());
+    let dropped = metric(instance, "topology_records_dropped_total");
+    assert_eq!((late_records(instance), dropped), ([0, 0], Some(0)), "{}", instance.output());
 }
 
 fn create_replicated_topics(kafka: &Kafka) {

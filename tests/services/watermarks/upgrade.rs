@@ -2,10 +2,12 @@
 //!
 //! `streams.tar.gz` has the data folder of an embedded cluster, snapshots in `state`, and since 0.2.0 stores on disk in
 //! `disk`. The local files are older than the changelogs, which have open windows, unmatched join records, deduplication
-//! entries and pending timers. Both repartition topics have unread records. [`totals`] has the other two services.
+//! entries and pending timers. Both repartition topics have unread records. [`totals`] has the other two services,
+//! and [`stages`] the stages that 0.4.0 has added.
 
 mod local_files;
-mod totals;
+pub(crate) mod stages;
+pub(crate) mod totals;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +17,6 @@ use rdkafka::message::{Headers as _, Message as _, OwnedMessage};
 use topology_tests::project::RuntimeFeatures;
 use topology_tests::{poll, project, released};
 
-pub(crate) use self::totals::released_totals_continue;
 use super::batch::{HOUR, Input, MINUTE, SECOND, START};
 use super::{GROUP, Project, REPARTITION_TOPICS, SERVICES, disk, expect_results, late_records, producer, write};
 use crate::admin;
@@ -43,6 +44,9 @@ pub(crate) fn released_state_is_read_in_full() {
 }
 
 pub(crate) fn released_stores_on_disk_are_read_in_full() {
+    if released::is_recording() {
+        return;
+    }
     // The oldest archive is from a release without such stores.
     for file in &released::files(ARCHIVE)[1..] {
         let folder = tempfile::tempdir().expect("a temporary directory can be created");
@@ -87,16 +91,20 @@ pub(super) fn build_release() -> PathBuf {
     let name = "services-watermarks-released";
     project::once(name, || {
         let copy = project::fixture("watermarks", name);
-        project::share_dependencies(&copy, RuntimeFeatures::Own);
+        use_embedded_runtime(&copy);
         let manifest = copy.join("topology.yaml");
-        // Without this key, the project uses the runtime that is embedded in the binary.
-        project::edit(&manifest, "runtime: { path: ../.. }", "");
         project::edit(&manifest, "  tally:\n", "  tally:\n    store: disk\n");
         let copy = build(copy, &["tally"]);
         fs::rename(copy.join("tally"), copy.join("on-disk")).expect("the copy is writable");
         project::edit(&manifest, "    store: disk\n", "");
         build(copy, &SERVICES)
     })
+}
+
+/// Makes a project use the runtime of the binary that generates its code, instead of this repository's.
+fn use_embedded_runtime(folder: &Path) {
+    project::share_dependencies(folder, RuntimeFeatures::Own);
+    project::edit(&folder.join("topology.yaml"), "runtime: { path: ../.. }", "");
 }
 
 /// Runs the released processor over the first half of the input.
@@ -179,6 +187,6 @@ fn cluster(folder: &Path) -> Cluster {
 }
 
 fn start(program: &Path, cluster: &Cluster, state: &Path) -> Service {
-    let state = ("TOPOLOGY_STATE_FOLDER", state.to_str().expect("the path is UTF-8"));
+    let state = ("TOPOLOGY_STATE_DIR", state.to_str().expect("the path is UTF-8"));
     Service::start_program(program, cluster, &[SHORT_SESSION[0], SHORT_SESSION[1], state])
 }

@@ -4,9 +4,8 @@
 //! Each producer writes one partition of both source topics, so every partition is in event-time order. All records of
 //! a round have the same timestamp.
 //!
-//! The producers start in lockstep: a round begins once the previous round is acknowledged. When they run freely, event
-//! time follows the wall clock around the end of each minute, and skips the rest of the minute. A batch can then arrive
-//! after later records have passed the end of its window.
+//! Event time follows the wall clock around the end of each minute, and skips the rest of the minute. A batch can then
+//! arrive after later records have passed the end of its window.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::ops::Range;
@@ -27,12 +26,9 @@ use crate::watermarks::producers::producer_with;
 
 const LINGER_MS: [&str; 3] = ["5", "200", "1000"];
 const PARTITIONS: i32 = 6;
-/// The event time of a lockstep round. On the wall clock, such a round lasts as long as the longest `linger.ms`.
-const LOCKSTEP_ROUND: i64 = 30 * SECOND;
-/// The duration of a round of free-running producers, in event time and on the wall clock.
-const FREE_ROUND: i64 = 50;
-/// The part of each minute that free-running producers skip. If event time ran faster throughout, the earlier release
-/// would treat the input as a bulk load, and would have correct results too.
+/// The duration of a round, in event time and on the wall clock.
+const ROUND: i64 = 50;
+/// The part of each minute that the producers skip.
 const SKIPPED: Range<i64> = SECOND..58 * SECOND;
 
 /// The running producers, which are stopped on drop.
@@ -46,7 +42,6 @@ pub(super) struct Feed {
 struct Control {
     /// An upper bound on the timestamps of the records sent so far.
     time: AtomicI64,
-    is_free: AtomicBool,
     is_stopped: AtomicBool,
 }
 
@@ -67,7 +62,7 @@ impl Feed {
             to_java: java.stdin.take().expect("stdin is piped"),
             from_java: BufReader::new(java.stdout.take().expect("stdout is piped")),
         };
-        let control = Arc::new(Control { time: START.into(), is_free: false.into(), is_stopped: false.into() });
+        let control = Arc::new(Control { time: START.into(), is_stopped: false.into() });
         let shared = Arc::clone(&control);
         Self { control, thread: Some(thread::spawn(move || producers.run(&shared))), java }
     }
@@ -75,11 +70,6 @@ impl Feed {
     /// An event time that no record has exceeded yet.
     pub(super) fn time(&self) -> i64 {
         self.control.time.load(Ordering::SeqCst)
-    }
-
-    /// Ends the lockstep.
-    pub(super) fn run_freely(&self) {
-        self.control.is_free.store(true, Ordering::SeqCst);
     }
 
     /// Ends the input with an order that closes every window. Returns all records, once they are acknowledged.
@@ -102,9 +92,8 @@ impl Producers {
         let (input, mut sent) = (Input::generate(12 * HOUR, SECOND, 200), Input::default());
         let (mut generated_until, mut time) = (START, START);
         while !control.is_stopped.load(Ordering::SeqCst) {
-            let is_free = control.is_free.load(Ordering::SeqCst);
             // The generated input has one order for each second.
-            let generated = generated_until..generated_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
+            let generated = generated_until..generated_until + 2 * SECOND;
             let mut round = input.during(&generated);
             generated_until = generated.end;
             round.orders.iter_mut().for_each(|order| order.time = time);
@@ -113,14 +102,9 @@ impl Producers {
             self.send_all(&round);
             sent.orders.extend(round.orders);
             sent.payments.extend(round.payments);
-            if is_free {
-                // This sleep only paces the input.
-                thread::sleep(Duration::from_millis(FREE_ROUND.unsigned_abs()));
-                time += if SKIPPED.contains(&(time % MINUTE)) { SKIPPED.end - time % MINUTE } else { FREE_ROUND };
-            } else {
-                self.wait_for_acknowledgements();
-                time += LOCKSTEP_ROUND;
-            }
+            // This sleep only paces the input.
+            thread::sleep(Duration::from_millis(ROUND.unsigned_abs()));
+            time += if SKIPPED.contains(&(time % MINUTE)) { SKIPPED.end - time % MINUTE } else { ROUND };
         }
         let sent = sent.closed();
         self.send_all(&sent.during(&(time..)));
