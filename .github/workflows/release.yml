@@ -32,8 +32,6 @@ jobs:
         run: |
           rustup toolchain install
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
-        with: { init-shell: none }
       - run: bash .ci/run
 
   soak:

@@ -1,4 +1,4 @@
-# Runs the tier `soak` every week, and for each release. A part that has failed can be run again alone.
+# Runs the tiers `full` and `soak` every week, and for each release. A part that has failed can be run again alone.
 # Two more jobs check what CI does not build: the core tests without OpenSSL, and the wheel of the release profile.
 name: soak
 on:
@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24]
+        part: [full, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24]
     runs-on: ubuntu-24.04
     container: { image: "rust:trixie", options: --init }
     env: { CI: "true" }
@@ -35,7 +35,10 @@ jobs:
         run: |
           apt-get update
           cargo xtask test packages soak | xargs apt-get install --yes --no-install-recommends
-      - run: cargo xtask test soak --part ${{ matrix.part }}/${{ strategy.job-total }}
+      - if: matrix.part == 'full'
+        run: cargo xtask test full
+      - if: matrix.part != 'full'
+        run: cargo xtask test soak --part ${{ matrix.part }}/24
 
   core:
     runs-on: ubuntu-24.04

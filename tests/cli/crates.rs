@@ -106,51 +106,57 @@ fn an_external_service_gets_a_library_on_the_named_runtime() {
     binary::run_with(root, &["build"], &[("CARGO", "false")]).expect_code(0);
 }
 
-#[test]
-fn compiling_with_an_incompatible_runtime_names_the_needed_version() {
-    let package = "[package]\nname = 'topology-codec'\nversion = '0.2.0'\nedition = '2024'\n\
-                   [features]\nchrono = []\nrust_decimal = []\nserde = []\nuuid = []\n";
-    for declaration in ["const RUNTIME_VERSION", "pub const RUNTIME_VERSION"] {
-        let runtime = folder(&[("Cargo.toml", package)]);
-        topology_tests::project::copy(&binary::repository().join("codec/src"), &runtime.path().join("src"));
-        edit(&runtime.path().join("src/lib.rs"), "pub const RUNTIME_VERSION", declaration);
-        commit_all(runtime.path());
-        git(runtime.path(), &["update-ref", "refs/tags/v0.2.0", "HEAD"]);
-        let project = folder(&[]);
-        generate(
-            project.path(),
-            &format!("{SCHEMAS}runtime: {{ git: 'file://{}', rev: v0.2.0 }}\n", runtime.path().display()),
-        );
-        let messages = cargo(&project.path().join("generated/events"), "check").expect_err("the runtime is too old");
-        assert_contains(&messages, &["evaluation panicked: this crate needs topology-runtime and topology-codec"]);
-    }
-}
+#[cfg(test)]
+mod compiled {
+    use super::*;
 
-#[test]
-fn compiling_the_services_of_two_projects_into_one_application_gives_no_warning() {
-    let main = "fn main() {\n    println!(\"{} {}\", sales_web::SERVICE.name, stock_web::SERVICE.name);\n}\n";
-    let home = folder(&[("app/src/main.rs", main)]);
-    let mut manifest = APPLICATION.to_owned();
-    for name in ["sales", "stock"] {
-        generate(&home.path().join(name), &format!("{SCHEMAS}{PRODUCER}package: {{ rust: {{ name: {name} }} }}\n"));
-        manifest += &format!("{name}-web.path = '../{name}/generated/web'\n");
+    #[test]
+    fn compiling_a_copy_with_only_streams_or_only_an_outbox_gives_no_warning() {
+        let stateful = folder(&[]);
+        topology_tests::project::copy(&binary::repository().join("examples/warehouse"), stateful.path());
+        edit(&stateful.path().join("topology.yaml"), "runtime: { path: ../.. }", "");
+        binary::run(stateful.path(), &["generate"]).expect_code(0);
+        let with_outbox = folder(&[]);
+        generate(with_outbox.path(), &PRODUCER.replace("[notes]", "[notes], outbox: sqlite"));
+        for (project, omitted) in [(stateful, "outbox"), (with_outbox, "streams")] {
+            assert!(!project.path().join("generated/runtime/src").join(omitted).exists());
+            assert_eq!(cargo(project.path(), "check --quiet"), Ok(String::new()));
+        }
     }
-    let application = home.path().join("app");
-    write(&application, "Cargo.toml", &manifest);
-    topology_tests::project::lock(&application);
-    assert_eq!(cargo(&application, "run --quiet"), Ok(String::new()));
-}
 
-#[test]
-fn compiling_a_copy_with_only_streams_or_only_an_outbox_gives_no_warning() {
-    let stateful = folder(&[]);
-    topology_tests::project::copy(&binary::repository().join("examples/warehouse"), stateful.path());
-    edit(&stateful.path().join("topology.yaml"), "runtime: { path: ../.. }", "");
-    binary::run(stateful.path(), &["generate"]).expect_code(0);
-    let with_outbox = folder(&[]);
-    generate(with_outbox.path(), &PRODUCER.replace("[notes]", "[notes], outbox: sqlite"));
-    for (project, omitted) in [(stateful, "outbox"), (with_outbox, "streams")] {
-        assert!(!project.path().join("generated/runtime/src").join(omitted).exists());
-        assert_eq!(cargo(project.path(), "check --quiet"), Ok(String::new()));
+    #[test]
+    fn compiling_the_services_of_two_projects_into_one_application_gives_no_warning() {
+        let main = "fn main() {\n    println!(\"{} {}\", sales_web::SERVICE.name, stock_web::SERVICE.name);\n}\n";
+        let home = folder(&[("app/src/main.rs", main)]);
+        let mut manifest = APPLICATION.to_owned();
+        for name in ["sales", "stock"] {
+            generate(&home.path().join(name), &format!("{SCHEMAS}{PRODUCER}package: {{ rust: {{ name: {name} }} }}\n"));
+            manifest += &format!("{name}-web.path = '../{name}/generated/web'\n");
+        }
+        let application = home.path().join("app");
+        write(&application, "Cargo.toml", &manifest);
+        topology_tests::project::lock(&application);
+        assert_eq!(cargo(&application, "run --quiet"), Ok(String::new()));
+    }
+
+    #[test]
+    fn compiling_with_an_incompatible_runtime_names_the_needed_version() {
+        let package = "[package]\nname = 'topology-codec'\nversion = '0.2.0'\nedition = '2024'\n\
+                       [features]\nchrono = []\nrust_decimal = []\nserde = []\nuuid = []\n";
+        for declaration in ["const RUNTIME_VERSION", "pub const RUNTIME_VERSION"] {
+            let runtime = folder(&[("Cargo.toml", package)]);
+            topology_tests::project::copy(&binary::repository().join("codec/src"), &runtime.path().join("src"));
+            edit(&runtime.path().join("src/lib.rs"), "pub const RUNTIME_VERSION", declaration);
+            commit_all(runtime.path());
+            git(runtime.path(), &["update-ref", "refs/tags/v0.2.0", "HEAD"]);
+            let project = folder(&[]);
+            generate(
+                project.path(),
+                &format!("{SCHEMAS}runtime: {{ git: 'file://{}', rev: v0.2.0 }}\n", runtime.path().display()),
+            );
+            let messages =
+                cargo(&project.path().join("generated/events"), "check").expect_err("the runtime is too old");
+            assert_contains(&messages, &["evaluation panicked: this crate needs topology-runtime and topology-codec"]);
+        }
     }
 }

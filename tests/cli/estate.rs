@@ -37,12 +37,6 @@ fn twenty_requests() {
     requests(Listeners { admin: &admin, sasl: &sasl }, 2);
 }
 
-#[test]
-fn twenty_requests_on_apache_kafka() {
-    let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
-    requests(Listeners { admin: &kafka.addresses()[0], sasl: &kafka.sasl_addresses()[0] }, 12);
-}
-
 /// Each team has 16 topics and subjects, and 74 ACLs.
 fn requests(listeners: Listeners<'_>, teams: usize) {
     let registry = Registry::start(listeners.admin);
@@ -144,4 +138,15 @@ fn problems(repository: &mut Repository, listeners: Listeners<'_>) {
     assert_contains(&lint.lines().rev().take(15).collect::<String>(), &["did you mean `retention`?"]);
     repository.edit("retension: 6d", "retention: 6d");
     repository.merge("corrected key", 0);
+}
+
+#[cfg(test)]
+mod kafka {
+    use super::*;
+
+    #[test]
+    fn twenty_requests_on_apache_kafka() {
+        let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
+        requests(Listeners { admin: &kafka.addresses()[0], sasl: &kafka.sasl_addresses()[0] }, 12);
+    }
 }

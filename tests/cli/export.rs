@@ -142,71 +142,8 @@ fn output_of(command: &mut Command) -> (String, String) {
 }
 
 fn node_modules() -> PathBuf {
-    let packages = std::env::var("TOPOLOGY_TEST_NODE").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_NODE");
+    let packages = std::env::var("TOPOLOGY_TEST_NODE").expect("`cargo xtask test` sets TOPOLOGY_TEST_NODE");
     Path::new(&packages).join("node_modules")
-}
-
-/// `cargo xtask test interop` fetches the schemas of Kubernetes, Compose and KEDA.
-#[test]
-fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
-    let python = std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_PYTHON");
-    let (secured, exports) =
-        (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("a temporary directory"));
-    let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
-    let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
-    let (logins, connectors) = (fixture(), manifest(connect::CONNECTORS));
-    let of_connectors = ["local", "strimzi", "mtls"].map(|environment| (connectors.path(), environment));
-    for (index, (folder, environment)) in
-        systems.into_iter().chain([(&*logins, "strimzi-tls")]).chain(of_connectors).enumerate()
-    {
-        let to = exports.path().join(format!("{index}-{environment}"));
-        for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
-            exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
-        }
-    }
-    let tests = repository().join("tests/peers");
-    let (others, checked) = output_of(Command::new(python).arg(tests.join("python/exports.py")).arg(exports.path()));
-    let list = exports.path().join("others.json");
-    fs::write(&list, others).expect("the directory is writable");
-    let (keda, _) =
-        output_of(Command::new("node").arg(tests.join("node/keda.mjs")).arg(&list).env("NODE_PATH", node_modules()));
-    let mut java = Command::new("java");
-    java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
-    let (strimzi, _) = output_of(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
-    let kinds = [
-        (
-            checked,
-            &["Deployment", "StatefulSet", "Service", "Job", "NetworkPolicy", "PodDisruptionBudget", "compose"][..],
-        ),
-        (keda, &["ScaledObject", "TriggerAuthentication"]),
-        (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser", "KafkaConnect", "KafkaConnector"]),
-    ];
-    for (output, kinds) in kinds {
-        assert!(kinds.iter().all(|kind| output.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {output}");
-    }
-}
-
-#[test]
-fn systemd_finds_no_problem_in_the_units() {
-    let with_outbox = SECURED.replace(
-        "instances: 2",
-        "instances: 2, outbox: sqlite, resources: { requests: &r { cpu: 1, memory: 1Gi }, limits: *r }",
-    );
-    let with_outbox = with_outbox.replace("sasl_ssl,", "sasl_ssl, cert_file: a.crt, key_file: a.key,");
-    let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("a temporary directory"));
-    exported(folder.path(), &["systemd", "--console", "-o", &units.path().to_string_lossy()]);
-    let files: Vec<_> =
-        fs::read_dir(units.path()).expect("the export exists").flatten().map(|file| file.path()).collect();
-    for file in &files {
-        // `systemd-analyze` checks that the program is installed.
-        let text = fs::read_to_string(file).expect("the file was written");
-        let line = |line: &str| {
-            if line.starts_with("ExecStart=/") { "ExecStart=/bin/true\n".to_owned() } else { format!("{line}\n") }
-        };
-        fs::write(file, text.lines().map(line).collect::<String>()).expect("the directory is writable");
-    }
-    let (_, warnings) = output_of(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
-    assert!(files.len() == 6 && !warnings.contains("shop"), "{files:?}: {warnings}");
 }
 
 /// The AsyncAPI documents of the examples, each with the name of its example.
@@ -225,15 +162,89 @@ fn asyncapi_exports_declare_their_version() {
     insta::assert_snapshot!("export_asyncapi", exported(&repository().join("examples/parcels"), &["asyncapi"]));
 }
 
-/// AsyncAPI publishes its schema as an npm package, which `cargo xtask test interop` fetches.
-#[test]
-fn asyncapi_documents_match_the_published_schema() {
-    let text = fs::read(node_modules().join("@asyncapi/specs/schemas/3.0.0.json")).expect("the package is installed");
-    let specification =
-        jsonschema::validator_for(&serde_json::from_slice(&text).expect("valid JSON")).expect("a valid schema");
-    for (example, document) in asyncapi_documents() {
-        let errors = specification.iter_errors(&document);
-        let errors: Vec<String> = errors.map(|error| format!("{}: {error}", error.instance_path())).collect();
-        assert!(errors.is_empty(), "{example}: {errors:#?}");
+#[cfg(test)]
+mod validated {
+    use super::*;
+
+    /// AsyncAPI publishes its schema as an npm package, which `cargo xtask test` fetches.
+    #[test]
+    fn asyncapi_documents_match_the_published_schema() {
+        let text =
+            fs::read(node_modules().join("@asyncapi/specs/schemas/3.0.0.json")).expect("the package is installed");
+        let specification =
+            jsonschema::validator_for(&serde_json::from_slice(&text).expect("valid JSON")).expect("a valid schema");
+        for (example, document) in asyncapi_documents() {
+            let errors = specification.iter_errors(&document);
+            let errors: Vec<String> = errors.map(|error| format!("{}: {error}", error.instance_path())).collect();
+            assert!(errors.is_empty(), "{example}: {errors:#?}");
+        }
+    }
+
+    #[test]
+    fn systemd_finds_no_problem_in_the_units() {
+        let with_outbox = SECURED.replace(
+            "instances: 2",
+            "instances: 2, outbox: sqlite, resources: { requests: &r { cpu: 1, memory: 1Gi }, limits: *r }",
+        );
+        let with_outbox = with_outbox.replace("sasl_ssl,", "sasl_ssl, cert_file: a.crt, key_file: a.key,");
+        let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("a temporary directory"));
+        exported(folder.path(), &["systemd", "--console", "-o", &units.path().to_string_lossy()]);
+        let files: Vec<_> =
+            fs::read_dir(units.path()).expect("the export exists").flatten().map(|file| file.path()).collect();
+        for file in &files {
+            // `systemd-analyze` checks that the program is installed.
+            let text = fs::read_to_string(file).expect("the file was written");
+            let line = |line: &str| {
+                if line.starts_with("ExecStart=/") { "ExecStart=/bin/true\n".to_owned() } else { format!("{line}\n") }
+            };
+            fs::write(file, text.lines().map(line).collect::<String>()).expect("the directory is writable");
+        }
+        let (_, warnings) = output_of(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
+        assert!(files.len() == 6 && !warnings.contains("shop"), "{files:?}: {warnings}");
+    }
+
+    /// `cargo xtask test` fetches the schemas of Kubernetes, Compose and KEDA.
+    #[test]
+    fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
+        let python = std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets TOPOLOGY_TEST_PYTHON");
+        let (secured, exports) =
+            (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("a temporary directory"));
+        let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
+        let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
+        let (logins, connectors) = (fixture(), manifest(connect::CONNECTORS));
+        let of_connectors = ["local", "strimzi", "mtls"].map(|environment| (connectors.path(), environment));
+        for (index, (folder, environment)) in
+            systems.into_iter().chain([(&*logins, "strimzi-tls")]).chain(of_connectors).enumerate()
+        {
+            let to = exports.path().join(format!("{index}-{environment}"));
+            for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
+                exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
+            }
+        }
+        let tests = repository().join("tests/peers");
+        let (others, checked) =
+            output_of(Command::new(python).arg(tests.join("python/exports.py")).arg(exports.path()));
+        let list = exports.path().join("others.json");
+        fs::write(&list, others).expect("the directory is writable");
+        let (keda, _) = output_of(
+            Command::new("node").arg(tests.join("node/keda.mjs")).arg(&list).env("NODE_PATH", node_modules()),
+        );
+        let mut java = Command::new("java");
+        java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
+        let (strimzi, _) = output_of(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
+        let kinds = [
+            (
+                checked,
+                &["Deployment", "StatefulSet", "Service", "Job", "NetworkPolicy", "PodDisruptionBudget", "compose"][..],
+            ),
+            (keda, &["ScaledObject", "TriggerAuthentication"]),
+            (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser", "KafkaConnect", "KafkaConnector"]),
+        ];
+        for (output, kinds) in kinds {
+            assert!(
+                kinds.iter().all(|kind| output.split_whitespace().any(|word| word == *kind)),
+                "{kinds:?}: {output}"
+            );
+        }
     }
 }

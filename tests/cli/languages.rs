@@ -69,43 +69,6 @@ fn assert_has(text: &str, parts: &[&str]) {
     assert_contains(text, parts);
 }
 
-#[test]
-fn python_services_run_and_partition_keys_like_every_other_client() {
-    let fraud = Detached::fraud();
-    fraud.stdout(&["up", "--detach"]);
-    fraud.stdout(&UP);
-    assert!(!fraud.0.path().join("generated").exists());
-
-    fraud.records("verdicts", 20);
-    let again = (1..=20).map(|card| format!("{{\"key\": \"card-{card}\", \"value\": \"1\"}}\n"));
-    fs::write(fraud.0.path().join("again.json"), again.collect::<Vec<_>>().concat()).expect("the file is writable");
-    fraud.stdout(&["topic", "produce", "payments", "--records", "--file", "again.json"]);
-    let mut partitions = BTreeMap::new();
-    for record in [fraud.records("payments", 40), fraud.records("verdicts", 40)].concat() {
-        let partition = record["partition"].as_u64().expect("a record has a partition");
-        assert_eq!(*partitions.entry(record["key"].to_string()).or_insert(partition), partition, "{record}");
-    }
-    assert_eq!(partitions.len(), 20);
-
-    poll::until("`status` reports the lag", 90, || {
-        let status = fraud.json(&["status"]);
-        let groups = status["groups"].as_array().expect("the groups are known");
-        let group = |name: &str| groups.iter().find(|group| group["group"] == name);
-        let is_shown = group("fraud-scorer").is_some_and(|group| group["lag"] == 0) && group("fraud-ledger").is_some();
-        if is_shown { Ok(()) } else { Err(status.to_string()) }
-    });
-    assert_has(&fraud.stdout(&["graph", "--view", "impact", "payments"]), &["scorer", "ledger"]);
-    assert_has(&fraud.stdout(&["logs", "scorer"]), &["reviewing payments above 10000"]);
-    assert_librdkafka_accepts(&fraud.stdout(&["env", "scorer"]));
-
-    assert!(!fraud.run(&UP).expect_code(0).stderr.contains("Restarted"));
-    project::edit(&fraud.0.path().join("teams/risk/scorer.py"), "reviewing", "checking");
-    assert_has(&fraud.run(&UP).expect_code(0).stderr, &["Restarted scorer\n"]);
-    assert_has(&fraud.run(&["scale", "scorer=2"]).expect_code(0).stderr, &["Started scorer-2"]);
-    fraud.stdout(&["down"]);
-    assert_eq!(fraud.json(&["status"])["running"], false);
-}
-
 /// Creates a producer and a consumer from properties. librdkafka rejects unknown names and invalid values.
 fn assert_librdkafka_accepts(properties: &str) {
     let script = "import sys, confluent_kafka as kafka\n\
@@ -157,49 +120,6 @@ http.server.HTTPServer((host, int(port)), Probes).serve_forever()
 "#;
 
 #[test]
-fn up_shows_a_guest_with_its_host_and_reports_its_failure() {
-    let desk = Detached(project::manifest(
-        "topology: desk\nversion: 1\n\
-         environments: { local: { cluster: { brokers: 1, ephemeral: true }, settings: { fraud: { limit: 5 } } } }\n\
-         topics: { notes: { value: string, replication_factor: 1 } }\n\
-         producers: { web: { language: java, topics: [notes], command: [python3, host.py] }, log: { runs_in: web, topics: [notes] } }\n\
-         consumers: { fraud: { runs_in: web, topics: [notes], settings: { limit: { type: int } } } }\n",
-    ));
-    fs::write(desk.0.path().join("host.py"), HOST).expect("the directory is writable");
-    desk.stdout(&UP);
-    let guest = serde_json::json!({ "service": "log", "process": "web", "phase": "ready" });
-    let never_started = serde_json::json!({ "service": "fraud", "process": "web", "phase": "unready" });
-    assert_eq!(desk.json(&["status"])["guests"], serde_json::json!([guest, never_started]));
-    assert_has(&desk.stdout(&["status"]), &["whose code must start it"]);
-    assert_has(&desk.stdout(&["logs", "fraud"]), &["GET /ready"]);
-    assert_has(&desk.run(&["stop", "fraud"]).expect_code(2).stderr, &["it runs in `web`"]);
-
-    project::edit(&desk.0.path().join("topology.yaml"), "limit: 5", "limit: 0");
-    assert_has(&desk.run(&UP).expect_code(3).stderr, &["fraud: failed: no limit", "`topology restart web`"]);
-    assert_has(&desk.stdout(&["status"]), &["fraud: failed: no limit", "runs in web"]);
-}
-
-#[test]
-fn status_counts_the_lag_of_partitions_without_a_committed_offset() {
-    let desk = Detached(project::manifest(
-        "topology: desk\nversion: 1\n\
-         environments: { local: { cluster: { provider: embedded, brokers: 1, ephemeral: true } } }\n\
-         topics: { notes: { key: string, value: string, partitions: 3, replication_factor: 1 } }\n\
-         consumers: { reader: { topics: [notes], command: [sleep, '600'] } }\n",
-    ));
-    desk.stdout(&UP);
-    desk.stdout(&["topic", "produce", "notes", "--sample", "60"]);
-    let script = "import sys, confluent_kafka as kafka\n\
-                  config = dict(line.split('=', 1) for line in sys.argv[1].splitlines() if line[0] != '#')\n\
-                  kafka.Consumer(config).commit(offsets=[kafka.TopicPartition('notes', 0, 1)], asynchronous=False)";
-    let properties = desk.stdout(&["env", "reader"]);
-    let output = Command::new(python()).args(["-c", script, &properties]).output().expect("Python starts");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let group = &desk.json(&["status"])["groups"][0];
-    assert!(group["lag"] == 59 && group["lag_accuracy"] == "exact" && group["verdict"] == "stopped", "{group:#}");
-}
-
-#[test]
 fn client_settings_refer_to_secrets_by_name() {
     let fraud = Detached::fraud();
     assert_has(&fraud.run(&["env", "scorer"]).expect_code(3).stderr, &["not running"]);
@@ -246,4 +166,90 @@ fn exports_deploy_commands_and_take_addresses_from_variables() {
         assert_eq!(api["operations"][operation]["action"], "receive", "{operation}");
     }
     assert!(!fraud.stdout(&["export", "kubernetes"]).contains("cards"));
+}
+
+#[cfg(test)]
+mod running {
+    use super::*;
+
+    #[test]
+    fn python_services_run_and_partition_keys_like_every_other_client() {
+        let fraud = Detached::fraud();
+        fraud.stdout(&["up", "--detach"]);
+        fraud.stdout(&UP);
+        assert!(!fraud.0.path().join("generated").exists());
+
+        fraud.records("verdicts", 20);
+        let again = (1..=20).map(|card| format!("{{\"key\": \"card-{card}\", \"value\": \"1\"}}\n"));
+        fs::write(fraud.0.path().join("again.json"), again.collect::<Vec<_>>().concat()).expect("the file is writable");
+        fraud.stdout(&["topic", "produce", "payments", "--records", "--file", "again.json"]);
+        let mut partitions = BTreeMap::new();
+        for record in [fraud.records("payments", 40), fraud.records("verdicts", 40)].concat() {
+            let partition = record["partition"].as_u64().expect("a record has a partition");
+            assert_eq!(*partitions.entry(record["key"].to_string()).or_insert(partition), partition, "{record}");
+        }
+        assert_eq!(partitions.len(), 20);
+
+        poll::until("`status` reports the lag", 90, || {
+            let status = fraud.json(&["status"]);
+            let groups = status["groups"].as_array().expect("the groups are known");
+            let group = |name: &str| groups.iter().find(|group| group["group"] == name);
+            let is_shown =
+                group("fraud-scorer").is_some_and(|group| group["lag"] == 0) && group("fraud-ledger").is_some();
+            if is_shown { Ok(()) } else { Err(status.to_string()) }
+        });
+        assert_has(&fraud.stdout(&["graph", "--view", "impact", "payments"]), &["scorer", "ledger"]);
+        assert_has(&fraud.stdout(&["logs", "scorer"]), &["reviewing payments above 10000"]);
+        assert_librdkafka_accepts(&fraud.stdout(&["env", "scorer"]));
+
+        assert!(!fraud.run(&UP).expect_code(0).stderr.contains("Restarted"));
+        project::edit(&fraud.0.path().join("teams/risk/scorer.py"), "reviewing", "checking");
+        assert_has(&fraud.run(&UP).expect_code(0).stderr, &["Restarted scorer\n"]);
+        assert_has(&fraud.run(&["scale", "scorer=2"]).expect_code(0).stderr, &["Started scorer-2"]);
+        fraud.stdout(&["down"]);
+        assert_eq!(fraud.json(&["status"])["running"], false);
+    }
+
+    #[test]
+    fn status_counts_the_lag_of_partitions_without_a_committed_offset() {
+        let desk = Detached(project::manifest(
+            "topology: desk\nversion: 1\n\
+             environments: { local: { cluster: { provider: embedded, brokers: 1, ephemeral: true } } }\n\
+             topics: { notes: { key: string, value: string, partitions: 3, replication_factor: 1 } }\n\
+             consumers: { reader: { topics: [notes], command: [sleep, '600'] } }\n",
+        ));
+        desk.stdout(&UP);
+        desk.stdout(&["topic", "produce", "notes", "--sample", "60"]);
+        let script = "import sys, confluent_kafka as kafka\n\
+                      config = dict(line.split('=', 1) for line in sys.argv[1].splitlines() if line[0] != '#')\n\
+                      kafka.Consumer(config).commit(offsets=[kafka.TopicPartition('notes', 0, 1)], asynchronous=False)";
+        let properties = desk.stdout(&["env", "reader"]);
+        let output = Command::new(python()).args(["-c", script, &properties]).output().expect("Python starts");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let group = &desk.json(&["status"])["groups"][0];
+        assert!(group["lag"] == 59 && group["lag_accuracy"] == "exact" && group["verdict"] == "stopped", "{group:#}");
+    }
+
+    #[test]
+    fn up_shows_a_guest_with_its_host_and_reports_its_failure() {
+        let desk = Detached(project::manifest(
+            "topology: desk\nversion: 1\n\
+             environments: { local: { cluster: { brokers: 1, ephemeral: true }, settings: { fraud: { limit: 5 } } } }\n\
+             topics: { notes: { value: string, replication_factor: 1 } }\n\
+             producers: { web: { language: java, topics: [notes], command: [python3, host.py] }, log: { runs_in: web, topics: [notes] } }\n\
+             consumers: { fraud: { runs_in: web, topics: [notes], settings: { limit: { type: int } } } }\n",
+        ));
+        fs::write(desk.0.path().join("host.py"), HOST).expect("the directory is writable");
+        desk.stdout(&UP);
+        let guest = serde_json::json!({ "service": "log", "process": "web", "phase": "ready" });
+        let never_started = serde_json::json!({ "service": "fraud", "process": "web", "phase": "unready" });
+        assert_eq!(desk.json(&["status"])["guests"], serde_json::json!([guest, never_started]));
+        assert_has(&desk.stdout(&["status"]), &["whose code must start it"]);
+        assert_has(&desk.stdout(&["logs", "fraud"]), &["GET /ready"]);
+        assert_has(&desk.run(&["stop", "fraud"]).expect_code(2).stderr, &["it runs in `web`"]);
+
+        project::edit(&desk.0.path().join("topology.yaml"), "limit: 5", "limit: 0");
+        assert_has(&desk.run(&UP).expect_code(3).stderr, &["fraud: failed: no limit", "`topology restart web`"]);
+        assert_has(&desk.stdout(&["status"]), &["fraud: failed: no limit", "runs in web"]);
+    }
 }

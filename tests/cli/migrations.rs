@@ -94,16 +94,6 @@ fn explain_has_the_conditions_to_which_the_manual_refers() {
 }
 
 #[test]
-fn a_stateful_flow_is_linted_generated_applied_and_migrated() {
-    let folder = topology_tests::project::core_fixture("migrations");
-    declare(&folder, MANIFEST);
-    binary::run(&folder, &["lint"]).expect_code(0);
-    binary::run(&folder, &["generate"]).expect_code(0);
-    let _system = running::start_and_add_a_field(folder.clone());
-    binary::run(&folder, &["plan", "--detailed-exitcode"]).expect_code(0);
-}
-
-#[test]
 fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
     let data = folder(&[]);
     let cluster = Cluster::in_memory(data.path());
@@ -141,4 +131,19 @@ fn plan_and_lint_accept_each_edit_of_the_manual_and_print_its_verbs() {
         &run(&["migrate"]).expect_code(1).stderr,
         &["cannot migrate stage `hours`", "its window has changed"],
     );
+}
+
+#[cfg(test)]
+mod compiled {
+    use super::*;
+
+    #[test]
+    fn a_stateful_flow_is_linted_generated_applied_and_migrated() {
+        let folder = topology_tests::project::core_fixture("migrations");
+        declare(&folder, MANIFEST);
+        binary::run(&folder, &["lint"]).expect_code(0);
+        binary::run(&folder, &["generate"]).expect_code(0);
+        let _system = running::start_and_add_a_field(folder.clone());
+        binary::run(&folder, &["plan", "--detailed-exitcode"]).expect_code(0);
+    }
 }

@@ -80,31 +80,36 @@ fn the_services_follow_a_renamed_python_package() {
     assert!(!root.join("generated/python/src/shop").exists());
 }
 
-#[test]
-fn pytest_passes_in_the_root_of_a_python_project() {
-    // The generated package has the name that the module of `revenue` would have.
-    let (_home, root) = create("revenue-service", "python");
-    binary::run(&root, &["generate"]).expect_code(0);
-    let tested = run(Command::new(crate::toolchains::python()).args(["-m", "pytest"]).current_dir(root));
-    assert_contains(&tested.expect_code(0).stdout, &["2 passed"]);
-}
+#[cfg(test)]
+mod running {
+    use super::*;
 
-#[test]
-fn a_python_project_shows_events_and_passes_its_workflow() {
-    let (_home, root) = create("order-system", "python");
-    let mut up = Up::start(&root, &[]);
-    up.wait_for("order_id='order-1'", 0, 600);
-    up.stop();
-    assert_contains(&step(&root, "test the Python services"), &["2 passed", "no issues found in 5 source files"]);
-}
+    #[test]
+    fn a_java_project_shows_events_and_passes_its_workflow() {
+        let (_home, root) = create("order-system", "java");
+        let mut up = Up::start_with(&root, &[], &[("MAVEN_OPTS", project::JVM_OPTIONS)]);
+        up.wait_for("orderId=order-1", 0, 900);
+        up.stop();
+        assert_contains(&step(&root, "test the Java services"), &["Tests run: 1, Failures: 0"]);
+        let from_root = run(Command::new("mvn").args(["--batch-mode", "validate"]).current_dir(root));
+        assert_contains(&from_root.expect_code(0).stdout, &["revenue"]);
+    }
 
-#[test]
-fn a_java_project_shows_events_and_passes_its_workflow() {
-    let (_home, root) = create("order-system", "java");
-    let mut up = Up::start_with(&root, &[], &[("MAVEN_OPTS", project::JVM_OPTIONS)]);
-    up.wait_for("orderId=order-1", 0, 900);
-    up.stop();
-    assert_contains(&step(&root, "test the Java services"), &["Tests run: 1, Failures: 0"]);
-    let from_root = run(Command::new("mvn").args(["--batch-mode", "validate"]).current_dir(root));
-    assert_contains(&from_root.expect_code(0).stdout, &["revenue"]);
+    #[test]
+    fn a_python_project_shows_events_and_passes_its_workflow() {
+        let (_home, root) = create("order-system", "python");
+        let mut up = Up::start(&root, &[]);
+        up.wait_for("order_id='order-1'", 0, 600);
+        up.stop();
+        assert_contains(&step(&root, "test the Python services"), &["2 passed", "no issues found in 5 source files"]);
+    }
+
+    #[test]
+    fn pytest_passes_in_the_root_of_a_python_project() {
+        // The generated package has the name that the module of `revenue` would have.
+        let (_home, root) = create("revenue-service", "python");
+        binary::run(&root, &["generate"]).expect_code(0);
+        let tested = run(Command::new(crate::toolchains::python()).args(["-m", "pytest"]).current_dir(root));
+        assert_contains(&tested.expect_code(0).stdout, &["2 passed"]);
+    }
 }

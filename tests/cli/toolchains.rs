@@ -228,33 +228,38 @@ impl Drop for Running<'_> {
     }
 }
 
-#[test]
-fn up_restarts_only_the_python_service_whose_code_has_changed() {
-    let folder = manifest(&[PYTHON, "  audit: { language: python, topics: [orders] }\n", COMMAND]);
-    let root = folder.path();
-    write(root, "app.py", APPLICATION);
-    let python = python();
-    let venv = python.rsplit_once("/bin/").expect("the interpreter is in a virtual environment").0;
-    let variables = [("TOPOLOGY_VENV", venv), ("TOPOLOGY_ANY_PORT", "1"), ("CARGO", "/nonexistent/cargo")];
-    let up = |code| binary::run_with(root, &["up", "--detach", "--wait"], &variables).expect_code(code).stderr;
-    let pids = || {
-        let state: Value = serde_json::from_str(&read(root, ".topology/state.json")).expect("valid JSON");
-        ["fraud", "audit", "app"].map(|name| state["processes"][name]["identity"]["pid"].as_u64().expect("it runs"))
-    };
-    let _running = Running(root);
-    up(0);
-    let before = pids();
+#[cfg(test)]
+mod running {
+    use super::*;
 
-    write(root, "services/fraud/rules/limits.py", "LIMIT = (\n");
-    assert_contains(&up(1), &["limits.py", "do not compile"]);
-    assert_eq!(pids(), before);
-    write(root, "services/fraud/rules/limits.py", "LIMIT = 1\n");
-    up(0);
-    let after = pids();
-    assert!(after[0] != before[0] && after[1..] == before[1..], "{before:?} {after:?}");
+    #[test]
+    fn up_restarts_only_the_python_service_whose_code_has_changed() {
+        let folder = manifest(&[PYTHON, "  audit: { language: python, topics: [orders] }\n", COMMAND]);
+        let root = folder.path();
+        write(root, "app.py", APPLICATION);
+        let python = python();
+        let venv = python.rsplit_once("/bin/").expect("the interpreter is in a virtual environment").0;
+        let variables = [("TOPOLOGY_VENV", venv), ("TOPOLOGY_ANY_PORT", "1"), ("CARGO", "/nonexistent/cargo")];
+        let up = |code| binary::run_with(root, &["up", "--detach", "--wait"], &variables).expect_code(code).stderr;
+        let pids = || {
+            let state: Value = serde_json::from_str(&read(root, ".topology/state.json")).expect("valid JSON");
+            ["fraud", "audit", "app"].map(|name| state["processes"][name]["identity"]["pid"].as_u64().expect("it runs"))
+        };
+        let _running = Running(root);
+        up(0);
+        let before = pids();
 
-    write(root, "src/store/views.py", "TITLE = 'Store'\n");
-    up(0);
-    let last = pids();
-    assert!(last[..2] == after[..2] && last[2] != after[2], "{after:?} {last:?}");
+        write(root, "services/fraud/rules/limits.py", "LIMIT = (\n");
+        assert_contains(&up(1), &["limits.py", "do not compile"]);
+        assert_eq!(pids(), before);
+        write(root, "services/fraud/rules/limits.py", "LIMIT = 1\n");
+        up(0);
+        let after = pids();
+        assert!(after[0] != before[0] && after[1..] == before[1..], "{before:?} {after:?}");
+
+        write(root, "src/store/views.py", "TITLE = 'Store'\n");
+        up(0);
+        let last = pids();
+        assert!(last[..2] == after[..2] && last[2] != after[2], "{after:?} {last:?}");
+    }
 }

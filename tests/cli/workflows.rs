@@ -24,18 +24,6 @@ const ACTION: &str = "shop/.github/actions/install-topology/action.yml";
 const RESOLVE: &str = "resolve the version of topology";
 const INSTALL: &str = "install topology";
 
-/// `new` writes one file for both ways to install the tool; repository variables choose between them.
-#[test]
-fn actionlint_accepts_our_workflows_and_that_of_a_new_project() {
-    let project = new_project();
-    // actionlint checks a local action only inside a repository.
-    commit_all(&project.path().join("shop"));
-    for workflow in [binary::repository().join(RELEASE), binary::repository().join(SOAK), project.path().join(PROJECT)]
-    {
-        run(Command::new("actionlint").arg("-no-color").arg(workflow)).expect_code(0);
-    }
-}
-
 #[test]
 fn a_release_needs_the_tag_of_the_workspace_version() {
     let job = Job::read(&binary::repository().join(RELEASE), "version");
@@ -43,31 +31,6 @@ fn a_release_needs_the_tag_of_the_workspace_version() {
     let check = |tag: &str| run(bash(script).current_dir(binary::repository()).env("GITHUB_REF_NAME", tag));
     check(concat!("v", env!("CARGO_PKG_VERSION"))).expect_code(0);
     assert_fails(&check("v0.0.1"), "the tag is v0.0.1, but Cargo.toml has the version");
-}
-
-#[test]
-fn an_archive_from_curl_is_installed_if_its_checksum_matches() {
-    let archive = Archive::new();
-    // The repository does not exist: the archive takes precedence.
-    let mut runner = Runner::new(&[
-        ("TOPOLOGY_ARCHIVE_URL", &archive.url),
-        ("TOPOLOGY_ARCHIVE_SHA256", &archive.checksum),
-        ("TOPOLOGY_REPOSITORY", "missing"),
-    ]);
-    runner.resolve();
-    let installed = runner.step(INSTALL).expect_code(0);
-    assert_eq!(installed.stdout, format!("topology {}\n", env!("CARGO_PKG_VERSION")));
-    assert!(runner.installation().join("bin/topology").exists());
-}
-
-#[test]
-fn an_archive_from_curl_is_not_unpacked_if_its_checksum_differs() {
-    let archive = Archive::new();
-    let wrong = "0".repeat(64);
-    let mut runner = Runner::new(&[("TOPOLOGY_ARCHIVE_URL", &archive.url), ("TOPOLOGY_ARCHIVE_SHA256", &wrong)]);
-    runner.resolve();
-    assert_fails(&runner.step(INSTALL), "does not have the checksum TOPOLOGY_ARCHIVE_SHA256");
-    assert!(!runner.installation().exists());
 }
 
 #[test]
@@ -252,4 +215,47 @@ pub(crate) fn run(command: &mut Command) -> Outcome {
 #[track_caller]
 fn assert_fails(outcome: &Outcome, message: &str) {
     assert!(outcome.code == 1 && outcome.stdout.contains(message), "{}", outcome.transcript());
+}
+
+#[cfg(test)]
+mod tools {
+    use super::*;
+
+    /// `new` writes one file for both ways to install the tool; repository variables choose between them.
+    #[test]
+    fn actionlint_accepts_our_workflows_and_that_of_a_new_project() {
+        let project = new_project();
+        // actionlint checks a local action only inside a repository.
+        commit_all(&project.path().join("shop"));
+        for workflow in
+            [binary::repository().join(RELEASE), binary::repository().join(SOAK), project.path().join(PROJECT)]
+        {
+            run(Command::new("actionlint").arg("-no-color").arg(workflow)).expect_code(0);
+        }
+    }
+
+    #[test]
+    fn an_archive_from_curl_is_installed_if_its_checksum_matches() {
+        let archive = Archive::new();
+        // The repository does not exist: the archive takes precedence.
+        let mut runner = Runner::new(&[
+            ("TOPOLOGY_ARCHIVE_URL", &archive.url),
+            ("TOPOLOGY_ARCHIVE_SHA256", &archive.checksum),
+            ("TOPOLOGY_REPOSITORY", "missing"),
+        ]);
+        runner.resolve();
+        let installed = runner.step(INSTALL).expect_code(0);
+        assert_eq!(installed.stdout, format!("topology {}\n", env!("CARGO_PKG_VERSION")));
+        assert!(runner.installation().join("bin/topology").exists());
+    }
+
+    #[test]
+    fn an_archive_from_curl_is_not_unpacked_if_its_checksum_differs() {
+        let archive = Archive::new();
+        let wrong = "0".repeat(64);
+        let mut runner = Runner::new(&[("TOPOLOGY_ARCHIVE_URL", &archive.url), ("TOPOLOGY_ARCHIVE_SHA256", &wrong)]);
+        runner.resolve();
+        assert_fails(&runner.step(INSTALL), "does not have the checksum TOPOLOGY_ARCHIVE_SHA256");
+        assert!(!runner.installation().exists());
+    }
 }

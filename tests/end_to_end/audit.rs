@@ -47,7 +47,7 @@ pub(crate) fn python(scenario: &mut Scenario, script: &str, arguments: &[&str]) 
     command.arg(binary::repository().join("tests/peers/python").join(script)).args(arguments);
     command.env("BOOTSTRAP_SERVERS", scenario.endpoint("bootstrap_servers"));
     command.env("REGISTRY_URL", scenario.endpoint("schema_registry"));
-    let output = command.output().expect("python starts; `cargo xtask test interop` installs its packages");
+    let output = command.output().expect("python starts; `cargo xtask test` installs its packages");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{script} {arguments:?}: {}\n{stdout}\n{stderr}", output.status);
     serde_json::from_str(&stdout).unwrap_or_else(|error| panic!("{script}: {error}\n{stdout}\n{stderr}"))

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::Value;
+use topology_tests::poll;
 use topology_tests::project::{edit, example};
-use topology_tests::{json_fields, poll};
 
 use crate::scenario::{Scenario, start_up};
 
@@ -35,7 +35,6 @@ pub(crate) fn account_state_matches_its_event_history(_: &mut Scenario) {
         let history = bank.run(&["history", "account", "eve", "--format", "json"]).expect_code(0).json();
         if history["events"][3].is_null() { Err(history.to_string()) } else { Ok(history) }
     });
-    json_fields::assert_released("history", &history);
     let events = history["events"].as_array().expect("the field is an array");
     let summaries: Vec<String> = events
         .iter()
@@ -78,7 +77,6 @@ pub(crate) fn account_state_matches_its_event_history(_: &mut Scenario) {
     let functions = "    functions: account.rs\n";
     edit(&folder.join("topology.yaml"), functions, &format!("{functions}    on_error: {{ then: dead_letter }}\n"));
     let report = bank.run(&["aggregates", "verify", "account", "--format", "json"]).expect_code(1).json();
-    json_fields::assert_released("aggregates verify", &report);
     let difference =
         report["differences"].as_array().and_then(|all| all.iter().find(|difference| difference["key"] == "eve"));
     let difference = difference.unwrap_or_else(|| panic!("{report:#}"));
@@ -160,7 +158,6 @@ fn a_replay_replaces_the_ledger_atomically(bank: &mut Scenario, folder: &Path) {
     assert!(stderr.contains("nothing was changed; running the command again starts from the beginning"), "{stderr}");
     assert_eq!(stored_balance(bank), Some(507));
     let report = replay_ledger(bank, &["--restart"]);
-    json_fields::assert_released("replay", &report);
     assert!(report["replaced"].as_u64() >= Some(2));
     let recomputed =
         poll::until("the ledger serves queries again", 60, || stored_balance(bank).ok_or("not yet".to_owned()));

@@ -32,7 +32,6 @@ fn every_instance_answers_a_query(scenario: &mut Scenario, word: &str) {
             if emitted_counts.code == 0 { Ok(emitted_counts.stdout) } else { Err(emitted_counts.transcript()) }
         });
         let rows: Value = serde_json::from_str(&rows).expect("the output is JSON");
-        topology_tests::json_fields::assert_released("query", &rows);
         let count = rows["rows"][0]["value"].as_i64().expect("the word was counted");
         assert!(count >= last.max(1) && rows["more"] == false, "{rows:#} after {last}");
         last = count;

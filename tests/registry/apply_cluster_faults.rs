@@ -65,7 +65,10 @@ pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observ
             Ok((_, plan)) => format!("{plan:?}: {:?}", apply(connection, &plan).await),
             Err(error) => error.to_string(),
         };
-        assert!(!topology_tests::poll::is_overdue(start, Duration::from_mins(1)), "the plan never becomes empty: {last}");
+        assert!(
+            !topology_tests::poll::is_overdue(start, Duration::from_mins(1)),
+            "the plan never becomes empty: {last}"
+        );
     }
 }
 
@@ -181,11 +184,6 @@ fn try_fault(from: u32, step: usize, effect: &FaultEffect, expected: &State) {
 }
 
 #[test]
-fn a_fault_at_any_call_leads_to_the_same_final_state() {
-    try_faults(1);
-}
-
-#[test]
 fn a_fault_at_every_fourth_call_leads_to_the_same_final_state() {
     try_faults(4);
 }
@@ -209,4 +207,14 @@ fn try_faults(stride: u32) {
             }
         }
     });
+}
+
+#[cfg(test)]
+mod every_call {
+    use super::*;
+
+    #[test]
+    fn a_fault_at_any_call_leads_to_the_same_final_state() {
+        try_faults(1);
+    }
 }

@@ -64,9 +64,8 @@ pub(crate) fn python(target: &Target) {
 }
 
 pub(crate) fn node(target: &Target) {
-    let folder = std::env::var("TOPOLOGY_TEST_NODE").expect(
-        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test interop` sets it",
-    );
+    let folder = std::env::var("TOPOLOGY_TEST_NODE")
+        .expect("TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test` sets it");
     let mut node = Command::new("node");
     node.arg(binary::repository().join("tests/peers/node/registry.cjs"));
     node.env("NODE_PATH", PathBuf::from(folder).join("node_modules"));
@@ -78,7 +77,7 @@ pub(crate) fn node(target: &Target) {
 
 fn run_python(target: &Target, cases: &str) -> String {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
-        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test interop` sets it");
+        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test` sets it");
     let mut python = Command::new(python);
     python.arg(binary::repository().join("tests/peers/python/registry")).arg(cases);
     if let Some(credentials) = &target.credentials {

@@ -119,7 +119,10 @@ fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {
     let mut records = Vec::new();
     let start = Instant::now();
     loop {
-        assert!(!topology_tests::poll::is_overdue(start, Duration::from_secs(20)), "timed out before the end of the log");
+        assert!(
+            !topology_tests::poll::is_overdue(start, Duration::from_secs(20)),
+            "timed out before the end of the log"
+        );
         match consumer.poll(Duration::from_millis(200)) {
             Some(Ok(record)) => records.push((text(record.key().unwrap_or_default()), record.payload().map(text))),
             Some(Err(KafkaError::PartitionEOF(_))) => return records,

@@ -117,55 +117,6 @@ fn the_profile_of_confluent_cloud_limits_the_rate_of_reads() {
     }
 }
 
-#[test]
-fn real_apicurio_is_restored_with_every_id_and_is_imported_and_provisioned() {
-    let apicurio = ApicurioServer::start();
-    let url = format!("{}/apis/ccompat/v7", apicurio.url);
-    let (target, home) = (Standalone::start(&[]), project::manifest(""));
-    let set = |property: &str, value: &str| {
-        let path = format!("/apis/registry/v3/admin/config/properties/apicurio.ccompat.{property}");
-        ureq::put(format!("{}{path}", apicurio.url)).send_json(json!({ "value": value })).unwrap();
-    };
-    fill(&url);
-    set("use-canonical-hash", "true");
-    // Even then, Apicurio does not recognize a reformatted schema that has references.
-    let imported = import_live_versions(target.servers(), &url).expect_code(2);
-    assert_contains(&imported.stdout, &["~ subject crate", "0 to add, 1 to change"]);
-
-    // By default, Apicurio gives each spelling of a schema its own id.
-    set("use-canonical-hash", "false");
-    let respelled = json!({ "schema": record("Label", "text")["schema"].as_str().unwrap().replace(',', ", ") });
-    send(&url, "POST", "/subjects/respelled/versions", &respelled);
-    send(&url, "PUT", "/config", &json!({ "compatibility": "BACKWARD" }));
-    export(home.path(), &url, &[]).expect_code(0);
-    assert_restores(home.path(), &url, &target);
-    let level = target.get("/config/parcels?defaultToGlobal=true").json();
-    assert_eq!(level["compatibilityLevel"], "BACKWARD", "the subject still inherits its level");
-
-    // Apicurio reports the level `NONE` for every subject that has none.
-    let team = team_with_subjects(target.servers(), &url);
-    for (global, declared) in
-        [("BACKWARD", "subject: s10, compatibility: full"), ("NONE", "subject: s10, compatibility: none")]
-    {
-        send(&url, "PUT", "/config", &json!({ "compatibility": global }));
-        if global == "NONE" {
-            team.expect(&["drift", "--accept"], 0, &[]);
-        }
-        project::edit(&team.folder().join("topology.yaml"), "subject: s10", declared);
-        team.expect(&["apply", "--yes"], 0, &[]);
-        team.expect(&["plan"], 0, &["No changes"]);
-        team.expect(&["drift"], 0, &["No drift"]);
-        project::edit(&team.folder().join("topology.yaml"), declared, "subject: s10");
-    }
-
-    for (value, code, expected) in [("3", 3, "apicurio.ccompat.max-subjects"), ("50", 0, "26 versions of 21 subjects")]
-    {
-        set("max-subjects", value);
-        assert_contains(&export(home.path(), &url, &[]).expect_code(code).stderr, &[expected]);
-        team.expect(&["plan"], 0, &["No changes"]);
-    }
-}
-
 /// Registers subjects with a reference, with soft-deleted first and last versions, and with only soft-deleted ones.
 fn fill(url: &str) {
     let register = |subject: &str, schema: &Value| send(url, "POST", &format!("/subjects/{subject}/versions"), schema);
@@ -247,4 +198,59 @@ fn send(url: &str, method: &str, path: &str, body: &Value) {
     let (status, response) =
         registry::request(method, &format!("{url}{path}"), Some(body)).expect("the registry responds");
     assert_eq!(status, 200, "{method} {path}: {response}");
+}
+
+#[cfg(test)]
+mod apicurio {
+    use super::*;
+
+    #[test]
+    fn real_apicurio_is_restored_with_every_id_and_is_imported_and_provisioned() {
+        let apicurio = ApicurioServer::start();
+        let url = format!("{}/apis/ccompat/v7", apicurio.url);
+        let (target, home) = (Standalone::start(&[]), project::manifest(""));
+        let set = |property: &str, value: &str| {
+            let path = format!("/apis/registry/v3/admin/config/properties/apicurio.ccompat.{property}");
+            ureq::put(format!("{}{path}", apicurio.url)).send_json(json!({ "value": value })).unwrap();
+        };
+        fill(&url);
+        set("use-canonical-hash", "true");
+        // Even then, Apicurio does not recognize a reformatted schema that has references.
+        let imported = import_live_versions(target.servers(), &url).expect_code(2);
+        assert_contains(&imported.stdout, &["~ subject crate", "0 to add, 1 to change"]);
+
+        // By default, Apicurio gives each spelling of a schema its own id.
+        set("use-canonical-hash", "false");
+        let respelled = json!({ "schema": record("Label", "text")["schema"].as_str().unwrap().replace(',', ", ") });
+        send(&url, "POST", "/subjects/respelled/versions", &respelled);
+        send(&url, "PUT", "/config", &json!({ "compatibility": "BACKWARD" }));
+        export(home.path(), &url, &[]).expect_code(0);
+        assert_restores(home.path(), &url, &target);
+        let level = target.get("/config/parcels?defaultToGlobal=true").json();
+        assert_eq!(level["compatibilityLevel"], "BACKWARD", "the subject still inherits its level");
+
+        // Apicurio reports the level `NONE` for every subject that has none.
+        let team = team_with_subjects(target.servers(), &url);
+        for (global, declared) in
+            [("BACKWARD", "subject: s10, compatibility: full"), ("NONE", "subject: s10, compatibility: none")]
+        {
+            send(&url, "PUT", "/config", &json!({ "compatibility": global }));
+            if global == "NONE" {
+                team.expect(&["drift", "--accept"], 0, &[]);
+            }
+            project::edit(&team.folder().join("topology.yaml"), "subject: s10", declared);
+            team.expect(&["apply", "--yes"], 0, &[]);
+            team.expect(&["plan"], 0, &["No changes"]);
+            team.expect(&["drift"], 0, &["No drift"]);
+            project::edit(&team.folder().join("topology.yaml"), declared, "subject: s10");
+        }
+
+        for (value, code, expected) in
+            [("3", 3, "apicurio.ccompat.max-subjects"), ("50", 0, "26 versions of 21 subjects")]
+        {
+            set("max-subjects", value);
+            assert_contains(&export(home.path(), &url, &[]).expect_code(code).stderr, &[expected]);
+            team.expect(&["plan"], 0, &["No changes"]);
+        }
+    }
 }

@@ -18,7 +18,7 @@ pub(crate) fn java(program: &str, requests: &[Value]) -> Vec<Value> {
 /// Runs a program in `tests/peers/python`, and returns its responses in request order.
 pub(crate) fn python(program: &str, requests: &[Value]) -> Vec<Value> {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
-        .expect("TOPOLOGY_TEST_PYTHON names a Python with grpcio-tools; `cargo xtask test interop` sets it");
+        .expect("TOPOLOGY_TEST_PYTHON names a Python with grpcio-tools; `cargo xtask test` sets it");
     let mut command = Command::new(python);
     command.arg(repository().join("tests/peers/python").join(program));
     exchange(command, requests)

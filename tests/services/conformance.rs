@@ -27,56 +27,75 @@ mod unknown_types;
 
 use std::panic::UnwindSafe;
 
-use subject::Subject;
+use subject::{Form, Subject};
 
-type Scenario = (&'static str, fn(Subject));
+/// A name, the form in which it runs first, and a function.
+type Scenario = (&'static str, Form, fn(Subject));
 
+/// Lists scenarios by the submodule that gives them a tier in `tests/tiers.txt`.
 macro_rules! scenarios {
-    ($($(#[$condition:meta])? $module:ident::$name:ident,)+) => {
-        &[$($(#[$condition])? (stringify!($name), $module::$name)),+]
+    ($($group:ident { $($(#[$condition:meta])? $form:ident $module:ident::$name:ident,)+ })+) => {
+        &[$((stringify!($group), &[$($(#[$condition])? (stringify!($name), Form::$form, $module::$name)),+])),+]
     };
 }
 
-/// `tests/tiers.txt` selects a scenario by its first word.
-const SCENARIOS: &[Scenario] = scenarios! {
-    batches::batches_wait_until_they_are_full_or_due,
-    broadcasts::broadcasts_reach_every_instance_on_apache_kafka,
-    broadcasts::broadcasts_reach_every_instance_on_the_embedded_cluster,
-    broadcasts::broadcasts_follow_compacted_and_recreated_topics_with_derived_acls,
-    #[cfg(feature = "tls")]
-    credentials::credentials_rotate_without_a_restart,
-    delivery::kills_lose_and_reorder_nothing_on_apache_kafka,
-    delivery::kills_lose_and_reorder_nothing_on_the_embedded_cluster,
-    delivery::sends_are_confirmed_only_once_they_are_written,
-    distance::distant_backlogs_are_fetched_once_and_block_no_other_partition,
-    distance::distant_brokers_get_a_refused_first_batch_before_the_second,
-    failures::failures_are_retried_dead_lettered_and_counted,
-    failures::stops_name_their_record_and_a_remedy_that_works,
-    flushes::flushes_fail_for_every_caller_whose_record_is_lost,
-    neighbours::neighbours_notice_nothing_in_a_rolling_deployment,
-    offsets::gaps_are_reported_and_an_emptied_partition_has_none,
-    offsets::groups_of_other_clients_are_taken_over,
-    offsets::markers_and_aborted_records_are_no_gap,
-    offsets::topics_are_read_again_only_if_they_are_recreated,
-    outages::outages_of_brokers_and_the_registry_lose_nothing,
-    outages::startup_errors_name_their_remedy,
-    prefetching::prefetching_for_blocked_partitions_loses_nothing_in_a_rebalance,
-    prefetching::prefetching_for_blocked_partitions_stops_no_other,
-    prefetching::prefetching_is_bounded_and_keeps_the_order,
-    shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,
-    shutdown::stuck_handlers_are_reported_and_do_not_block_a_shutdown,
-    stalls::stalls_of_output_and_decompression_name_their_cause,
-    stalls::stalls_without_an_owner_end_with_a_rebalance,
-    stalls::lasting_stalls_restart_nothing_that_a_restart_cannot_help,
-    stalls::lasting_outages_after_a_rebalance_restart_nothing,
-    stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
-    unknown_types::unknown_types_are_ignored_and_failures_are_not,
-    unknown_types::unknown_types_leave_a_batch_whole_and_wait_for_the_registry,
+const SCENARIOS: &[(&str, &[Scenario])] = scenarios! {
+    recovery {
+        Embedded failures::failures_are_retried_dead_lettered_and_counted,
+        Standalone flushes::flushes_fail_for_every_caller_whose_record_is_lost,
+        Embedded outages::outages_of_brokers_and_the_registry_lose_nothing,
+    }
+    kills {
+        Standalone delivery::kills_lose_and_reorder_nothing_on_apache_kafka,
+    }
+    kafka {
+        Standalone broadcasts::broadcasts_reach_every_instance_on_apache_kafka,
+    }
+    rules {
+        Embedded batches::batches_wait_until_they_are_full_or_due,
+        Standalone broadcasts::broadcasts_follow_compacted_and_recreated_topics_with_derived_acls,
+        #[cfg(feature = "tls")]
+        Embedded credentials::credentials_rotate_without_a_restart,
+        Standalone delivery::sends_are_confirmed_only_once_they_are_written,
+        Standalone distance::distant_backlogs_are_fetched_once_and_block_no_other_partition,
+        Standalone distance::distant_brokers_get_a_refused_first_batch_before_the_second,
+        Embedded failures::stops_name_their_record_and_a_remedy_that_works,
+        Standalone neighbours::neighbours_notice_nothing_in_a_rolling_deployment,
+        Standalone offsets::gaps_are_reported_and_an_emptied_partition_has_none,
+        Standalone offsets::groups_of_other_clients_are_taken_over,
+        Standalone offsets::markers_and_aborted_records_are_no_gap,
+        Standalone offsets::topics_are_read_again_only_if_they_are_recreated,
+        Standalone outages::startup_errors_name_their_remedy,
+        Embedded prefetching::prefetching_for_blocked_partitions_loses_nothing_in_a_rebalance,
+        Embedded prefetching::prefetching_for_blocked_partitions_stops_no_other,
+        Embedded prefetching::prefetching_is_bounded_and_keeps_the_order,
+        Standalone shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,
+        Embedded shutdown::stuck_handlers_are_reported_and_do_not_block_a_shutdown,
+        Standalone stalls::stalls_of_output_and_decompression_name_their_cause,
+        Embedded stalls::stalls_without_an_owner_end_with_a_rebalance,
+        Standalone stalls::lasting_stalls_restart_nothing_that_a_restart_cannot_help,
+        Standalone stalls::lasting_outages_after_a_rebalance_restart_nothing,
+        Standalone stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
+        Embedded unknown_types::unknown_types_are_ignored_and_failures_are_not,
+        Embedded unknown_types::unknown_types_leave_a_batch_whole_and_wait_for_the_registry,
+    }
+    embedded_cluster {
+        Standalone broadcasts::broadcasts_reach_every_instance_on_the_embedded_cluster,
+        Standalone delivery::kills_lose_and_reorder_nothing_on_the_embedded_cluster,
+    }
 };
 
-/// The name and the function of a test for each scenario and subject.
+/// The name and the function of a test for each scenario and subject. The module `again` has the second form.
 pub(crate) fn tests() -> impl Iterator<Item = (String, impl FnOnce() + Send + UnwindSafe)> {
-    Subject::all().flat_map(|subject| {
-        SCENARIOS.iter().map(move |&(name, run)| (format!("conformance::{subject}::{name}"), move || run(subject)))
+    let scenarios = SCENARIOS.iter().flat_map(|(group, scenarios)| scenarios.iter().map(move |it| (group, *it)));
+    scenarios.flat_map(|(group, (name, form, run))| {
+        Subject::all().map(move |subject| {
+            let again = if subject.form == form { "" } else { "again::" };
+            (format!("conformance::{again}{group}::{subject}::{name}"), move || run(subject))
+        })
     })
+}
+
+pub(crate) fn build_fixtures() {
+    Subject::all().for_each(|subject| drop(subject.command()));
 }

@@ -32,10 +32,10 @@ const HISTORIES: &str = "site-tracker-histories-changelog";
 const OPTIONAL_FIELD: &str = r#"[{"name": "label", "type": "string", "default": "none"}, "#;
 
 /// The fixture with one version of the schema, and the executables of that version.
-struct Version(PathBuf);
+pub(crate) struct Version(PathBuf);
 
 /// The old and the new version.
-fn versions() -> &'static [Version; 2] {
+pub(crate) fn versions() -> &'static [Version; 2] {
     static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
     BUILT.get_or_init(|| {
         [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {

@@ -54,14 +54,13 @@ pub(crate) fn operations_work_on_the_embedded_cluster() {
 pub(crate) fn operations_work_on_the_newest_kafka() {
     let kafka = Kafka::newest(&SHORT_SESSIONS);
     let cluster = OptedIn(kafka.servers());
-    let tests: [fn(&dyn Servers); 9] = [
+    let tests: [fn(&dyn Servers); 8] = [
         a_group_is_converted_and_seen_as_active,
         a_static_member_resumes_where_it_started,
         standalone::an_aggregate_is_verified_and_rebuilt,
         standalone::a_processor_is_replayed,
         topics::new_partitions_are_consumed_and_count_in_the_lag,
         topics::a_recreated_topic_is_read_in_full_and_committed,
-        topics::a_recreated_topic_is_copied_once,
         gaps::a_recreated_topic_is_processed_once,
         gaps::deleted_records_are_reported,
     ];

@@ -60,11 +60,14 @@ pub(crate) fn spring_boot_4_consumes_and_produces() {
     Application::with("spring-boot-4").run_spring_boot();
 }
 
+pub(crate) fn fixture() -> PathBuf {
+    let name = "services-java-versions";
+    project::once(name, || executables::build(project::fixture("java-versions", name), &[]))
+}
+
 impl Application {
     fn with(selection: &str) -> Self {
-        let project = project::once("services-java-versions", || {
-            executables::build(project::fixture("java-versions", "services-java-versions"), &[])
-        });
+        let project = fixture();
         let libraries = jars::fetch(&format!("tests/peers/java/{selection}/pom.xml"), &format!("java-{selection}"));
         let mut class_path = vec![PathBuf::from("."), libraries.join("*")];
         class_path.extend(files(&project.join("services/shipping/target/lib"), &["shop-topology", "jspecify"]));

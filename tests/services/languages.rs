@@ -51,9 +51,13 @@ impl Servers for System {
     }
 }
 
+pub(crate) fn fixture() -> PathBuf {
+    project::once("services-languages", build)
+}
+
 impl System {
     fn on(cluster: &dyn Servers) -> Self {
-        let (folder, servers) = (project::once("services-languages", build), cluster.servers());
+        let (folder, servers) = (fixture(), cluster.servers());
         let registry = Registry::spawn(&servers, &["--topic", &format!("_schemas_languages_{}", std::process::id())]);
         registry.wait_ready();
         let variables = vec![("TOPOLOGY_SCHEMA_REGISTRY_URL", &*registry.url.clone().leak())].leak();

@@ -12,7 +12,7 @@ mod project;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 use topology_tests::registry::Registry;
 
@@ -33,17 +33,20 @@ macro_rules! rows {
 }
 
 rows! {
-    python_between_confluent_serializers: ConfluentProtobuf, Python, admin::cluster();
     java_between_spring: Spring, Java, admin::cluster();
     rust_between_rdkafka: Rdkafka, Rust, admin::cluster();
-    python_between_aiokafka_on_apache_kafka: Aiokafka, Python, Kafka::single(&[]);
-    java_between_franz_go_on_apache_kafka: FranzGo, Java, Kafka::single(&[]);
-    rust_between_kafkajs_on_apache_kafka: KafkaJs, Rust, Kafka::single(&[]);
-    python_between_confluent_serializers_on_apache_kafka: ConfluentProtobuf, Python, Kafka::single(&[]);
+    python_between_aiokafka_on_apache_kafka: Aiokafka, Python, Kafka::shared_exclusively(SharedCluster::Single);
+    java_between_franz_go_on_apache_kafka: FranzGo, Java, Kafka::shared_exclusively(SharedCluster::Single);
+    rust_between_kafkajs_on_apache_kafka: KafkaJs, Rust, Kafka::shared_exclusively(SharedCluster::Single);
+    python_between_confluent_serializers_on_apache_kafka: ConfluentProtobuf, Python, Kafka::shared_exclusively(SharedCluster::Single);
 }
 
 fn port(name: &str, neighbours: Client, language: Language, cluster: &dyn Servers) {
-    let registry = (neighbours == Client::ConfluentProtobuf).then(|| Registry::start(&cluster.servers()));
+    let registry = (neighbours == Client::ConfluentProtobuf).then(|| {
+        let registry = Registry::spawn(&cluster.servers(), &["--topic", "_schemas_porting"]);
+        registry.wait_ready();
+        registry
+    });
     let url = registry.as_ref().map(|registry| registry.url.as_str());
     let variables = Vec::from_iter(url.map(|url| ("TOPOLOGY_SCHEMA_REGISTRY_URL", url)));
     admin::create_all(cluster, &["orders", "invoices"], 4, &[]);

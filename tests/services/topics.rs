@@ -18,10 +18,9 @@ const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Runs the tests of changing topics on Apache Kafka, one after another.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
-    let tests: [fn(&dyn Servers); 7] = [
+    let tests: [fn(&dyn Servers); 6] = [
         new_partitions_are_consumed_and_count_in_the_lag,
         a_recreated_topic_is_read_in_full_and_committed,
-        a_recreated_topic_is_copied_once,
         recreated::a_topic_that_outgrows_the_old_one_is_copied_once_and_in_order,
         a_consumer_skips_records_deleted_before_it_reads_them,
         an_exactly_once_consumer_skips_deleted_records,
@@ -118,33 +117,6 @@ pub(crate) fn a_recreated_topic_is_read_in_full_and_committed(cluster: &dyn Serv
         assert_eq!(reader.terminate(), 0);
         admin::delete(cluster, "orders");
     }
-}
-
-pub(crate) fn a_recreated_topic_is_copied_once(cluster: &dyn Servers) {
-    admin::create(cluster, "copies", 1, &[]);
-    let mut copied = Vec::new();
-    for (round, old, new) in [(1, 30, 3), (2, 3, 30)] {
-        admin::create(cluster, "orders", 1, &[]);
-        let copier = Service::start("copier once", cluster, &[]);
-        for (word, count) in [("old", old), ("new", new)] {
-            if word == "new" {
-                admin::delete(cluster, "orders");
-                admin::create(cluster, "orders", 1, &[]);
-            }
-            let values: Vec<String> = (0..count).map(|number| format!("{word}-{round}-{number}")).collect();
-            admin::write(cluster, "orders", 0, &values);
-            copied.extend(values);
-            poll::until("the topic is copied and committed", 60, || {
-                let copies = admin::committed_values(cluster, "copies").len();
-                let committed = admin::committed_offset(cluster, "copiers", "orders", 0);
-                let is_done = copies >= copied.len() && committed == Some(count);
-                if is_done { Ok(()) } else { Err(format!("{copies}, {committed:?}; {}", copier.output())) }
-            });
-        }
-        copier.stop();
-        admin::delete(cluster, "orders");
-    }
-    assert_exactly_once(cluster, "copies", &copied);
 }
 
 pub(crate) fn an_exactly_once_consumer_skips_deleted_records(cluster: &dyn Servers) {

@@ -25,7 +25,7 @@ const JOINS_WITHOUT_TTL: &str = "joins-without-ttl";
 const TTL: i64 = 600_000;
 const START: i64 = 1_700_000_000_000;
 
-fn fixture() -> PathBuf {
+pub(crate) fn fixture() -> PathBuf {
     project::once("services-ttl", || {
         let folder = project::fixture("ttl", "services-ttl");
         let path = folder.join("topology.yaml");

@@ -85,6 +85,11 @@ impl Project {
     }
 }
 
+pub(crate) fn build_fixtures() {
+    Project::shared();
+    disk::on_disk();
+}
+
 fn producer(cluster: &dyn Servers) -> BaseProducer {
     // The queue has no limit, because it takes a whole input, which grows with the number of kills.
     admin::client(

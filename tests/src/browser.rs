@@ -41,9 +41,8 @@ pub struct Browser {
 
 /// Reads a file of an installed package of `tests/peers/node`, as a script for [`Browser::evaluate`].
 pub fn package(file: &str) -> String {
-    let packages = std::env::var(PACKAGES).expect(
-        "TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test interop` sets it",
-    );
+    let packages = std::env::var(PACKAGES)
+        .expect("TOPOLOGY_TEST_NODE names a folder with the packages of tests/peers/node; `cargo xtask test` sets it");
     let file = std::path::Path::new(&packages).join("node_modules").join(file);
     std::fs::read_to_string(file).expect("the package is installed") + "\n; 0"
 }

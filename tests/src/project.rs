@@ -42,7 +42,7 @@ pub fn fixture(fixture: &str, name: &str) -> PathBuf {
     fresh(&repository().join("tests/fixtures").join(fixture), name)
 }
 
-/// Like [`fixture`], for a test of the default tier. In the build without TLS, the project has only its own features,
+/// Like [`fixture`], for a test of the core. In the build without TLS, the project has only its own features,
 /// and so reuses the runtime that `cargo demo` has compiled.
 pub fn core_fixture(name: &str) -> PathBuf {
     let folder = fixture(name, name);
@@ -70,7 +70,7 @@ pub fn share_dependencies(folder: &Path, runtime: RuntimeFeatures) {
     fs::copy(repository().join("Cargo.lock"), folder.join("Cargo.lock")).expect("the directory is writable");
 }
 
-/// Calls `create` once for each run of `cargo xtask test`, or else once for each process. Later calls return the
+/// Calls `create` once for each state of the sources, or without `cargo xtask` once for each process. Later calls return the
 /// directory of the first.
 pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
     let _lock = file_lock::acquire(name);
@@ -79,6 +79,10 @@ pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
     if let Some(folder) = fs::read_to_string(&record).unwrap_or_default().strip_prefix(&format!("{run}\n")) {
         return folder.into();
     }
+    assert!(
+        std::env::var_os("TOPOLOGY_TEST_NO_BUILDS").is_none(),
+        "`{name}` is not built; give the module of this test the option `fixture` in tests/tiers.txt"
+    );
     let folder = create();
     fs::write(record, format!("{run}\n{}", folder.display())).expect("the target directory is writable");
     folder

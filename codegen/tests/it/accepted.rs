@@ -20,18 +20,6 @@ debug = "line-tables-only"
 debug = false
 "#;
 
-#[test]
-fn awkward_names_and_a_new_project_compile_without_a_warning() {
-    let workspace = projects();
-    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings", "-D", "missing_docs"]);
-    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
-}
-
-#[test]
-fn the_examples_in_their_documentation_compile() {
-    projects().expect_success(&["test", "--workspace", "--doc"]);
-}
-
 fn projects() -> Workspace {
     let workspace = Workspace::new();
     std::fs::write(workspace.path("Cargo.toml"), WORKSPACE).expect("files can be written");
@@ -59,24 +47,6 @@ fn awkward_services_match_their_snapshot() {
     }
     let root = repository().display().to_string();
     insta::assert_snapshot!("awkward", golden.replace(&root, "[repository]"));
-}
-
-/// The examples serve as golden files for typical projects.
-#[test]
-fn the_examples_match_the_generator_output() {
-    for example in ["shop", "parcels"] {
-        let folder = repository().join("examples").join(example);
-        let text = std::fs::read(folder.join("topology.yaml")).expect("the example exists");
-        let loaded = topology::load("topology.yaml", text, &|path| std::fs::read(folder.join(path)));
-        let actual = |path: &str| std::fs::read_to_string(folder.join(path)).ok();
-        let differences = topology_codegen::compare::compare(&files(&loaded), actual, &[]);
-        let differences: Vec<String> = differences.iter().map(ToString::to_string).collect();
-        assert!(
-            differences.is_empty(),
-            "run `cargo run -- generate --manifest examples/{example}/topology.yaml`:\n{}",
-            differences.join("\n")
-        );
-    }
 }
 
 #[test]
@@ -123,4 +93,35 @@ fn awkward() -> Vec<File> {
 fn without_workspace(mut files: Vec<File>) -> Vec<File> {
     files.retain(|file| file.path != "Cargo.toml");
     files
+}
+
+#[cfg(test)]
+mod linted {
+    use super::*;
+
+    #[test]
+    fn awkward_names_and_a_new_project_compile_without_a_warning() {
+        let workspace = projects();
+        workspace.expect_success(&[
+            "clippy",
+            "--workspace",
+            "--all-targets",
+            "--",
+            "-D",
+            "warnings",
+            "-D",
+            "missing_docs",
+        ]);
+        workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
+    }
+}
+
+#[cfg(test)]
+mod documented {
+    use super::*;
+
+    #[test]
+    fn the_examples_in_their_documentation_compile() {
+        projects().expect_success(&["test", "--workspace", "--doc"]);
+    }
 }

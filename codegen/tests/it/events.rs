@@ -103,32 +103,6 @@ fn the_order_of_files_does_not_matter() {
     assert_eq!(generate("awkward", &schemas), files);
 }
 
-/// Exchanges values with `apache-avro`, and runs the examples in the generated documentation.
-#[test]
-fn compiles_and_agrees_with_the_oracle() {
-    let workspace = with_oracle();
-    workspace.expect_success(&["test", "--package", "awkward-events", "--doc"]);
-    workspace.run("oracle");
-}
-
-#[test]
-fn compiles_without_a_warning() {
-    let workspace = with_oracle();
-    for features in ["", "awkward-events/serde"] {
-        workspace.expect_success(&[
-            "clippy",
-            "--package",
-            "awkward-events",
-            "--features",
-            features,
-            "--",
-            "-D",
-            "warnings",
-        ]);
-    }
-    workspace.expect_success(&["doc", "--package", "awkward-events", "--no-deps"]);
-}
-
 /// A workspace with the events of all schemas, and the program that compares them with `apache-avro`.
 fn with_oracle() -> Workspace {
     let schemas = [awkward(), shop(), vec![wide()]].concat();
@@ -188,4 +162,35 @@ fn roots(schemas: &[(String, String)]) -> Vec<String> {
         _ => None,
     };
     (0..files.len()).filter(|file| files[*file].name != "namespaces.avsc").filter_map(path).collect()
+}
+
+#[cfg(test)]
+mod compiled {
+    use super::*;
+
+    /// Exchanges values with `apache-avro`, and runs the examples in the generated documentation.
+    #[test]
+    fn compiles_and_agrees_with_the_oracle() {
+        let workspace = with_oracle();
+        workspace.expect_success(&["test", "--package", "awkward-events", "--doc"]);
+        workspace.run("oracle");
+    }
+
+    #[test]
+    fn compiles_without_a_warning() {
+        let workspace = with_oracle();
+        for features in ["", "awkward-events/serde"] {
+            workspace.expect_success(&[
+                "clippy",
+                "--package",
+                "awkward-events",
+                "--features",
+                features,
+                "--",
+                "-D",
+                "warnings",
+            ]);
+        }
+        workspace.expect_success(&["doc", "--package", "awkward-events", "--no-deps"]);
+    }
 }

@@ -28,17 +28,6 @@ fn the_runtime_compiles_without_a_warning_with_each_feature_alone() {
     }
 }
 
-/// Detects a third-party feature that the runtime needs, but that only another crate enables.
-#[test]
-fn the_runtime_compiles_with_only_its_own_dependencies() {
-    let workspace = Workspace::of_services();
-    std::fs::remove_dir_all(workspace.path("services/test-features")).expect("the workspace has it");
-    for feature in runtime() {
-        workspace.write("services/user", &user(&feature));
-        workspace.expect_success(&["check", "--workspace"]);
-    }
-}
-
 /// All features of the codec, as an argument of cargo.
 fn codec() -> String {
     features("codec").iter().map(|feature| format!("topology-codec/{feature},")).collect()
@@ -65,4 +54,20 @@ fn user(features: &str) -> [File; 2] {
         repository().join("runtime").display()
     );
     [File::scaffold("Cargo.toml", manifest), File::scaffold("src/lib.rs", "use topology_runtime as _;\n")]
+}
+
+#[cfg(test)]
+mod own_dependencies {
+    use super::*;
+
+    /// Detects a third-party feature that the runtime needs, but that only another crate enables.
+    #[test]
+    fn the_runtime_compiles_with_only_its_own_dependencies() {
+        let workspace = Workspace::of_services();
+        std::fs::remove_dir_all(workspace.path("services/test-features")).expect("the workspace has it");
+        for feature in runtime() {
+            workspace.write("services/user", &user(&feature));
+            workspace.expect_success(&["check", "--workspace"]);
+        }
+    }
 }

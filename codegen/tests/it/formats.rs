@@ -14,26 +14,6 @@ fn project() -> Vec<File> {
     files(&load(&repository().join("codegen/tests/projects/formats/topology.yaml")))
 }
 
-#[test]
-fn the_types_of_every_format_compile_and_roundtrip() {
-    let workspace = with_programs();
-    workspace.run("roundtrip");
-    workspace.run("peers");
-    workspace.run("tags");
-}
-
-#[test]
-fn services_use_the_serde_type_of_an_application() {
-    with_programs().run("own_types");
-}
-
-#[test]
-fn the_types_of_every_format_compile_without_a_warning() {
-    let workspace = with_programs();
-    workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
-    workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
-}
-
 fn with_programs() -> Workspace {
     let workspace = Workspace::new();
     workspace.write("", &project());
@@ -89,4 +69,29 @@ fn the_types_of_every_format_match_their_snapshot() {
 #[test]
 fn the_same_schemas_give_the_same_bytes() {
     assert_eq!(project(), project());
+}
+
+#[cfg(test)]
+mod compiled {
+    use super::*;
+
+    #[test]
+    fn services_use_the_serde_type_of_an_application() {
+        with_programs().run("own_types");
+    }
+
+    #[test]
+    fn the_types_of_every_format_compile_and_roundtrip() {
+        let workspace = with_programs();
+        workspace.run("roundtrip");
+        workspace.run("peers");
+        workspace.run("tags");
+    }
+
+    #[test]
+    fn the_types_of_every_format_compile_without_a_warning() {
+        let workspace = with_programs();
+        workspace.expect_success(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]);
+        workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
+    }
 }

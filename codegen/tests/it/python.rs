@@ -17,7 +17,7 @@ pub(crate) const COMPLETE: &str = "codegen_tests_projects_python";
 #[test]
 fn the_run_time_code_passes_ruff_and_its_tests() {
     let folder = repository().join("languages/python");
-    python(&folder, &[], &["ruff", "check", "--no-cache", ".", "../../tests/peers/python/public_api.py"]);
+    python(&folder, &[], &["ruff", "check", "--no-cache", "."]);
     python(&folder, &[], &["ruff", "format", "--no-cache", "--check"]);
     python(&folder, &[], &["pytest", "--quiet", "-p", "no:cacheprovider"]);
 }
@@ -69,7 +69,7 @@ fn package(name: &str, mut topology: Topology) -> Vec<File> {
 #[track_caller]
 fn python(folder: &Path, path: &[&str], arguments: &[&str]) {
     let python = std::env::var_os("TOPOLOGY_TEST_PYTHON")
-        .expect("TOPOLOGY_TEST_PYTHON names a Python with mypy, ruff and pytest; `cargo xtask test interop` sets it");
+        .expect("TOPOLOGY_TEST_PYTHON names a Python with mypy, ruff and pytest; `cargo xtask test` sets it");
     let mut command = Command::new(python);
     command.arg("-m").args(arguments).current_dir(folder).env("PYTHONPATH", path.join(":"));
     expect_success(&command.output().expect("Python starts"));

@@ -1,4 +1,4 @@
-//! Tests of [`Host`]. `cargo xtask test interop` runs them again with the portable implementation.
+//! Tests of [`Host`]. `cargo xtask test full` runs them again with the portable implementation.
 
 use std::fs::{self, File};
 use std::io::Read as _;

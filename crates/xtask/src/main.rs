@@ -25,9 +25,11 @@ mod workspace;
 
 use std::process::ExitCode;
 
+use test::tiers::Tier;
+
 const USAGE: &str = "usage: cargo xtask TASK
 
-  test [TIER...]               run the tests of the tiers default, extended, lint, interop or soak
+  test [TIER [SUBJECT...]]     run the tests of the tier core, ci, full or soak; default: core
   test TIER --part K/N         run the Kth of N parts of a tier
   test quick [CRATE]           run unit and snapshot tests
   test only SUITE [FILTER...]  run single tests of any tier
@@ -65,11 +67,12 @@ fn run_task(args: &[&str]) -> Result<(), String> {
         ["test", "only", suite, filters @ ..] => test::quick::only(suite, filters),
         ["test", "build"] => test::check_tiers(),
         ["test", "packages", tier] => {
-            test::tier(tier).map(|tier| println!("{}", test::programs::missing_packages(tier).join(" ")))
+            Tier::parse(tier).map(|tier| println!("{}", test::programs::missing_packages(tier.into()).join(" ")))
         }
         ["test", "quick" | "only" | "build" | "packages", ..] => Err(USAGE.to_owned()),
-        ["test", tiers @ .., "--part", part] => test::run(tiers, part.parse()?),
-        ["test", tiers @ ..] => test::run(tiers, test::Part::WHOLE),
+        ["test"] => test::run(Tier::Core, &[], test::Part::WHOLE),
+        ["test", tier, "--part", part] => test::run(Tier::parse(tier)?, &[], part.parse()?),
+        ["test", tier, subjects @ ..] => test::run(Tier::parse(tier)?, subjects, test::Part::WHOLE),
         ["install", name] => test::install::run(name),
         ["record", name] => test::record::run(name, "HEAD"),
         ["record", name, commit] => test::record::run(name, commit),

@@ -30,8 +30,6 @@ const TICK: Duration = Duration::from_millis(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {
     Normal,
-    /// About half the CPU share of a normal process, which is still enough for tests to meet their deadlines.
-    Low,
     /// Only the CPU time that other jobs leave unused. For jobs without a deadline.
     Idle,
 }
@@ -41,7 +39,6 @@ pub(crate) enum Priority {
 pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command {
     let niceness = match priority {
         Priority::Normal => "0",
-        Priority::Low => "3",
         Priority::Idle => "15",
     };
     let mut command = shell::command(shell::this_program());

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::shell;
 
@@ -11,25 +11,18 @@ pub(crate) struct Package {
     pub(crate) name: String,
     /// Relative to the workspace.
     pub(crate) directory: String,
-    /// Its features, and `A enables B` for each that enables another of them.
-    pub(crate) features: Vec<String>,
     targets: Vec<Value>,
 }
 
 pub(crate) fn packages() -> Result<Vec<Package>, String> {
-    packages_of(&shell::root())
-}
-
-/// The packages of any checkout of this repository.
-pub(crate) fn packages_of(checkout: &Path) -> Result<Vec<Package>, String> {
     let arguments = ["metadata", "--no-deps", "--format-version", "1"];
-    let metadata = shell::output(shell::cargo().args(arguments).current_dir(checkout))?;
+    let metadata = shell::output(shell::cargo().args(arguments))?;
     let metadata: Value = serde_json::from_str(&metadata).map_err(|error| format!("cargo metadata: {error}"))?;
     Ok(metadata["packages"]
         .as_array()
         .into_iter()
         .flatten()
-        .filter_map(|package| Package::parse(package, checkout))
+        .filter_map(|package| Package::parse(package, &shell::root()))
         .collect())
 }
 
@@ -38,20 +31,11 @@ pub(crate) fn short_name(directory: &str) -> &str {
     directory.strip_prefix("crates/").unwrap_or(directory)
 }
 
-fn features(table: &Map<String, Value>) -> Vec<String> {
-    let implications = table.iter().flat_map(|(name, enabled)| {
-        let enabled = enabled.as_array().into_iter().flatten().filter_map(Value::as_str);
-        enabled.filter(|other| table.contains_key(*other)).map(move |other| format!("{name} enables {other}"))
-    });
-    table.keys().cloned().chain(implications).collect()
-}
-
 impl Package {
     fn parse(package: &Value, checkout: &Path) -> Option<Self> {
         let directory = Path::new(package["manifest_path"].as_str()?).parent()?.strip_prefix(checkout).ok()?;
         let (name, targets) = (package["name"].as_str()?.to_owned(), package["targets"].as_array()?.clone());
-        let features = features(package["features"].as_object()?);
-        Some(Self { name, directory: directory.to_str()?.to_owned(), features, targets })
+        Some(Self { name, directory: directory.to_str()?.to_owned(), targets })
     }
 
     pub(crate) fn short_name(&self) -> &str {
@@ -62,16 +46,14 @@ impl Package {
         self.of_kind("lib").next().is_some()
     }
 
-    /// The root file of its library, unless that serves only the tests and benchmarks.
-    pub(crate) fn public_library(&self) -> Option<PathBuf> {
-        let is_public = !["tests", "crates/benches"].iter().any(|own| Path::new(&self.directory).starts_with(own));
-        self.of_kind("lib").next().filter(|_| is_public)?["src_path"].as_str().map(PathBuf::from)
-    }
-
-    /// The Cargo arguments that select the target containing the package's unit tests.
-    pub(crate) fn unit_tests(&self) -> Option<Vec<&str>> {
+    /// The Cargo option that selects the target with the package's unit tests.
+    pub(crate) fn unit_tests(&self) -> Option<String> {
         let target = self.of_kind("lib").chain(self.of_kind("bin")).find(|target| target["test"] == true)?;
-        Some(if target["kind"][0] == "lib" { vec!["--lib"] } else { vec!["--bin", target["name"].as_str()?] })
+        Some(if target["kind"][0] == "lib" {
+            "--lib".to_owned()
+        } else {
+            format!("--bin={}", target["name"].as_str()?)
+        })
     }
 
     /// The names of its integration test targets.

@@ -32,7 +32,8 @@ fn is_running(pid: &str) -> bool {
 #[test]
 fn an_unknown_tier_crate_or_suite_is_refused_with_the_known_ones() {
     for (args, expected) in [
-        (&["test", "nightly"][..], ["no test tier `nightly`", "interop"]),
+        (&["test", "nightly"][..], ["no test tier `nightly`", "full"]),
+        (&["test", "full", "conectors"], ["no subject `conectors`", "connectors"]),
         (&["test", "quick", "runtme"], ["no crate `runtme`", "runtime/auth"]),
         (&["test", "only", "tests/service"], ["no suite `tests/service`", "tests/services"]),
     ] {
@@ -51,7 +52,7 @@ fn a_recorded_release_is_never_overwritten() {
 fn a_missing_program_is_named_before_anything_is_built() {
     let directory = tempfile::tempdir().unwrap();
     std::os::unix::fs::symlink("/bin/sh", directory.path().join("sh")).unwrap();
-    let message = error_output(xtask(&["test", "interop"]).env("PATH", directory.path()).env("CARGO", "/nonexistent"));
+    let message = error_output(xtask(&["test", "full"]).env("PATH", directory.path()).env("CARGO", "/nonexistent"));
     assert!(
         message.contains("apt-get install") && message.contains(" make ") && message.contains(" kcat "),
         "{message}"
@@ -71,7 +72,7 @@ fn leaked_processes_are_killed() {
 fn ctrl_c_stops_every_process_of_a_run() {
     let directory = tempfile::tempdir().unwrap();
     let cargo = directory.path().join("cargo");
-    write_script(&cargo, &format!("{DAEMON}; sleep 1000"));
+    write_script(&cargo, &format!("[ $1 = metadata ] && exec '{}' \"$@\"\n{DAEMON}; sleep 1000", env!("CARGO")));
     let mut run = xtask(&["test", "build"]).env("CARGO", cargo).spawn().unwrap();
     let mut stderr = BufReader::new(run.stderr.take().unwrap());
     let daemon = stderr.by_ref().lines().map(Result::unwrap).find(|line| line.parse::<u32>().is_ok()).unwrap();

@@ -36,16 +36,6 @@ fn two_kills_lose_and_duplicate_no_record() {
     survive_kills(0..2);
 }
 
-#[test]
-fn a_hundred_kills_lose_and_duplicate_no_record() {
-    const EACH: usize = KILLS / CLUSTERS;
-    thread::scope(|scope| {
-        for first in (0..KILLS).step_by(EACH) {
-            scope.spawn(move || survive_kills(first..first + EACH));
-        }
-    });
-}
-
 /// Kills a cluster repeatedly while both producers write, and then checks every record.
 fn survive_kills(kills: Range<usize>) {
     let folder = tempfile::tempdir().expect("a temporary directory");
@@ -270,4 +260,19 @@ fn check_transactions(servers: &str, outcomes: &[Outcome]) {
     }
     let known = outcomes.iter().filter(|outcome| **outcome != Outcome::Unknown).count();
     assert!(known * 2 > outcomes.len(), "most transactions have a known outcome: {known} of {}", outcomes.len());
+}
+
+#[cfg(test)]
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_hundred_kills_lose_and_duplicate_no_record() {
+        const EACH: usize = KILLS / CLUSTERS;
+        thread::scope(|scope| {
+            for first in (0..KILLS).step_by(EACH) {
+                scope.spawn(move || survive_kills(first..first + EACH));
+            }
+        });
+    }
 }

@@ -9,7 +9,7 @@ use topology_tests::binary::repository;
 fn confluent_kafka_administers_produces_consumes_and_commits_transactions() {
     let cluster = Cluster::builder().brokers(3).start().expect("a cluster starts");
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
-        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test interop` sets it");
+        .expect("TOPOLOGY_TEST_PYTHON names a Python with confluent-kafka; `cargo xtask test` sets it");
     let output = Command::new(python)
         .arg(repository().join("tests/peers/python/client.py"))
         .env("BOOTSTRAP_SERVERS", cluster.bootstrap_servers())

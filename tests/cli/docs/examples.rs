@@ -39,27 +39,6 @@ fn plain_examples_print_what_their_pages_show() {
     follow_all(None, tempfile::tempdir().expect("a temporary directory").path());
 }
 
-#[test]
-fn python_examples_print_what_their_pages_show() {
-    follow_all(Some(Toolchain::Python), tempfile::tempdir().expect("a temporary directory").path());
-}
-
-#[test]
-fn typescript_and_go_examples_print_what_their_pages_show() {
-    follow_all(Some(Toolchain::NodeAndGo), tempfile::tempdir().expect("a temporary directory").path());
-}
-
-#[test]
-fn rust_examples_print_what_their_pages_show() {
-    // Within the repository, its toolchain and its cargo configuration apply.
-    follow_all(Some(Toolchain::Rust), &binary::repository().join("target/it-tutorial"));
-}
-
-#[test]
-fn axum_examples_print_what_their_pages_show() {
-    follow_all(Some(Toolchain::Axum), &binary::repository().join("target/it-axum"));
-}
-
 fn follow_all(toolchain: Option<Toolchain>, directory: &Path) {
     let pages: Vec<Page> = manual::pages().into_iter().filter(|page| manual::is_selected(&page.path)).collect();
     assert!(!pages.is_empty(), "TOPOLOGY_DOCS_PAGE matches no page; it is a path such as docs/install.md");
@@ -103,4 +82,35 @@ fn examples(page: &Page) -> Vec<Example<'_>> {
         examples.push(example);
     }
     examples
+}
+
+#[cfg(test)]
+mod other_languages {
+    use super::*;
+
+    #[test]
+    fn python_examples_print_what_their_pages_show() {
+        follow_all(Some(Toolchain::Python), tempfile::tempdir().expect("a temporary directory").path());
+    }
+
+    #[test]
+    fn typescript_and_go_examples_print_what_their_pages_show() {
+        follow_all(Some(Toolchain::NodeAndGo), tempfile::tempdir().expect("a temporary directory").path());
+    }
+}
+
+#[cfg(test)]
+mod compiled {
+    use super::*;
+
+    #[test]
+    fn rust_examples_print_what_their_pages_show() {
+        // Within the repository, its toolchain and its cargo configuration apply.
+        follow_all(Some(Toolchain::Rust), &binary::repository().join("target/it-tutorial"));
+    }
+
+    #[test]
+    fn axum_examples_print_what_their_pages_show() {
+        follow_all(Some(Toolchain::Axum), &binary::repository().join("target/it-axum"));
+    }
 }

@@ -95,15 +95,6 @@ fn every_alert_links_to_a_section_of_the_manual() {
 }
 
 #[test]
-fn alerts_fire_for_a_dead_service_in_promtool() {
-    let folder = manifest(SECURED);
-    exported(folder.path(), &["grafana", "."]);
-    fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml"))
-        .expect("the file exists");
-    output_of(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
-}
-
-#[test]
 fn colliding_names_are_rejected() {
     let folder = manifest(
         "topology: shop\nversion: 1\ntopics: { a: { value: string, partitions: 2 } }\nconsumers:\n  \
@@ -143,5 +134,19 @@ fn client_settings_allow_the_largest_record_of_a_topic() {
     let folder = manifest(&SECURED.replace("retention: 7d", "config: { max.message.bytes: 5000000 }"));
     for (format, property) in [("librdkafka", "message.max.bytes=5000000"), ("java", "max.request.size=5000000")] {
         assert!(run(folder.path(), &["env", "checkout", "--format", format]).expect_code(0).stdout.contains(property));
+    }
+}
+
+#[cfg(test)]
+mod promtool {
+    use super::*;
+
+    #[test]
+    fn alerts_fire_for_a_dead_service_in_promtool() {
+        let folder = manifest(SECURED);
+        exported(folder.path(), &["grafana", "."]);
+        fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml"))
+            .expect("the file exists");
+        output_of(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
     }
 }

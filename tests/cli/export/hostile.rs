@@ -77,23 +77,6 @@ const EXPORTS: [&[&str]; 14] = [
 type Texts = BTreeMap<usize, (String, bool)>;
 
 #[test]
-fn each_export_reads_back_the_same_text_and_nothing_more() {
-    for seed in seeds(0..1) {
-        check(seed, &Readers { tools: None });
-    }
-}
-
-#[test]
-fn kubectl_and_compose_read_back_the_same_text() {
-    let tools =
-        std::env::var_os("TOPOLOGY_TEST_KUBERNETES").expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
-    let readers = Readers { tools: Some(PathBuf::from(tools)) };
-    for seed in seeds(0..4) {
-        check(seed, &readers);
-    }
-}
-
-#[test]
 fn text_that_cannot_be_escaped_is_rejected_before_anything_is_written() {
     let project = |service: &str| {
         manifest(&format!("topology: shop\nversion: 1\ntopics: {{ a: {{ value: string }} }}\n{service}\n"))
@@ -293,5 +276,27 @@ fn flatten(value: &Value, path: &str, replacements: &[(String, &str)], lines: &m
             _ => lines.push(format!("{path} {:?}\n", replaced(text))),
         },
         other => lines.push(format!("{path} {other}\n")),
+    }
+}
+
+#[cfg(test)]
+mod read_back {
+    use super::*;
+
+    #[test]
+    fn each_export_reads_back_the_same_text_and_nothing_more() {
+        for seed in seeds(0..1) {
+            check(seed, &Readers { tools: None });
+        }
+    }
+
+    #[test]
+    fn kubectl_and_compose_read_back_the_same_text() {
+        let tools = std::env::var_os("TOPOLOGY_TEST_KUBERNETES")
+            .expect("`cargo xtask test soak` sets TOPOLOGY_TEST_KUBERNETES");
+        let readers = Readers { tools: Some(PathBuf::from(tools)) };
+        for seed in seeds(0..4) {
+            check(seed, &readers);
+        }
     }
 }

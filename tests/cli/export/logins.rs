@@ -70,40 +70,49 @@ fn client_settings_have_every_login_or_a_note() {
     assert!(run(&fixture(), &["env", "checkout", "--env", "oidc"]).expect_code(2).stderr.contains("`CLUSTER`"));
 }
 
-#[test]
-fn the_exported_job_presents_a_certificate_and_an_oidc_token() {
-    const SECRET: &str = r#"a "b" \ $c+%:&"#;
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("the file is writable");
-    let server = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate is generated");
-    let clients = Tls::development().expect("a certificate is generated");
-    let (certificate, key) = clients.client_certificate("schemas").expect("a certificate is generated");
-    write("server.pem", &(server.cert.pem() + &server.signing_key.serialize_pem()));
-    write("clients.pem", &clients.authority().expect("a generated CA"));
-    write("client.key", &key);
-    let encrypt = ["pkey", "-in", "client.key", "-aes256", "-passout", "env:SECRET"];
-    let (key, _) = output_of(Command::new("openssl").args(encrypt).env("SECRET", SECRET).current_dir(directory.path()));
-    let [port] = ports::free();
-    let mut python = Command::new("python3");
-    python.arg(repository().join("tests/peers/python/secured_registry.py")).arg(port.to_string());
-    let mock = Process::spawn(python.env("SECRET", SECRET).current_dir(directory.path()), port);
-    poll::until("the mock listens", 60, || mock.log().contains("listening").then_some(()).ok_or_else(|| mock.log()));
+#[cfg(test)]
+mod curl {
+    use super::*;
 
-    let all = kubernetes(&fixture(), &[]);
-    let job = all.iter().find(|resource| resource["kind"] == "Job").expect("part of the export");
-    let start = |client: &str| {
-        let stored = |_: &str, name: &str| match name {
-            "ca.crt" => server.cert.pem(),
-            "tls.crt" => certificate.clone(),
-            "tls.key" => key.clone(),
-            "client-id" => client.to_owned(),
-            _ => SECRET.to_owned(),
+    #[test]
+    fn the_exported_job_presents_a_certificate_and_an_oidc_token() {
+        const SECRET: &str = r#"a "b" \ $c+%:&"#;
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        let write =
+            |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("the file is writable");
+        let server = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate is generated");
+        let clients = Tls::development().expect("a certificate is generated");
+        let (certificate, key) = clients.client_certificate("schemas").expect("a certificate is generated");
+        write("server.pem", &(server.cert.pem() + &server.signing_key.serialize_pem()));
+        write("clients.pem", &clients.authority().expect("a generated CA"));
+        write("client.key", &key);
+        let encrypt = ["pkey", "-in", "client.key", "-aes256", "-passout", "env:SECRET"];
+        let (key, _) =
+            output_of(Command::new("openssl").args(encrypt).env("SECRET", SECRET).current_dir(directory.path()));
+        let [port] = ports::free();
+        let mut python = Command::new("python3");
+        python.arg(repository().join("tests/peers/python/secured_registry.py")).arg(port.to_string());
+        let mock = Process::spawn(python.env("SECRET", SECRET).current_dir(directory.path()), port);
+        poll::until("the mock listens", 60, || {
+            mock.log().contains("listening").then_some(()).ok_or_else(|| mock.log())
+        });
+
+        let all = kubernetes(&fixture(), &[]);
+        let job = all.iter().find(|resource| resource["kind"] == "Job").expect("part of the export");
+        let start = |client: &str| {
+            let stored = |_: &str, name: &str| match name {
+                "ca.crt" => server.cert.pem(),
+                "tls.crt" => certificate.clone(),
+                "tls.key" => key.clone(),
+                "client-id" => client.to_owned(),
+                _ => SECRET.to_owned(),
+            };
+            let hosts = [("registry.example.com", &*mock.address()), ("id.example.com", &*mock.address())];
+            Specification::of_workload(job, &all, &stored).start(Path::new("sh"), directory.path(), &hosts)
         };
-        let hosts = [("registry.example.com", &*mock.address()), ("id.example.com", &*mock.address())];
-        Specification::of_workload(job, &all, &stored).start(Path::new("sh"), directory.path(), &hosts)
-    };
-    let (mut refused, mut accepted) = (start("unknown"), start("schemas"));
-    assert!(!refused.succeeds() && refused.log().contains("returned no access token"), "{}", refused.log());
-    assert!(accepted.succeeds(), "{}{}", accepted.log(), mock.log());
-    assert!(mock.log().contains("POST /subjects/orders-value/versions HTTP/1.1\" 200"), "{}", mock.log());
+        let (mut refused, mut accepted) = (start("unknown"), start("schemas"));
+        assert!(!refused.succeeds() && refused.log().contains("returned no access token"), "{}", refused.log());
+        assert!(accepted.succeeds(), "{}{}", accepted.log(), mock.log());
+        assert!(mock.log().contains("POST /subjects/orders-value/versions HTTP/1.1\" 200"), "{}", mock.log());
+    }
 }

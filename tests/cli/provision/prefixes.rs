@@ -96,87 +96,6 @@ fn in_both(names: &[&str]) -> BTreeSet<String> {
     names.iter().flat_map(|name| [(*name).to_owned(), format!("dev.{name}")]).collect()
 }
 
-#[test]
-fn one_build_runs_in_two_environments_on_one_cluster() {
-    let folder = project::fixture("prefixes", "it-prefixes");
-    let mut shared = Shared::new(&folder);
-    let registry = Registry::spawn(&shared.servers, &[]);
-    shared.registry.clone_from(&registry.url);
-    poll::until("the registry responds", 60, || shared.subjects());
-    let rates = project::manifest(
-        "topology: rates\nversion: 1\ntopics: { rates: { key: string, value: long, cleanup: compact, replication_factor: 1 } }",
-    );
-    binary::run(rates.path(), &["apply", "--yes", "--bootstrap-servers", &shared.servers]).expect_code(0);
-    shared.run("topic produce rates --env dev --key tea 10");
-    for environment in ["prod", "dev"] {
-        shared.run(&format!("apply --yes --env {environment}"));
-        shared.run(&format!(
-            "topic produce visits --env {environment} --key {environment} --timestamp 2020-01-01T00:00:00Z 1"
-        ));
-    }
-
-    // `up` builds and runs `dev`. The same executables run `prod`, with the same state directory and the same database.
-    let mut up = Up::start_with(&folder, &["--env", "dev"], &shared.variables());
-    up.wait_for("in environment dev after", 0, 600);
-    shared.expect("dev", "visits", &["dev=1", "main=1"]);
-    let prod = ["tally", "till"].map(|name| {
-        let mut service = Command::new(Path::new(&binary::target()).join("debug").join(name));
-        service.current_dir(&folder).env("TOPOLOGY_BOOTSTRAP_SERVERS", &shared.servers);
-        service.env("TOPOLOGY_SCHEMA_REGISTRY_URL", &shared.registry).env("TOPOLOGY_MAX_PRODUCER_DELAY", "2s");
-        service.env("TOPOLOGY_STATE_DIR", ".topology/dev/state").env("TOPOLOGY_SETTING_SHOP", "mall");
-        service.stderr(File::create(folder.join(format!("{name}.log"))).expect("the directory is writable"));
-        ChildGuard::spawn(&mut service)
-    });
-    shared.expect("prod", "visits", &["prod=1", "mall=1"]);
-    for (environment, pieces) in [("dev", 1), ("prod", 7)] {
-        shared.run(&format!("topic produce sales --env {environment} --key tea {{\"pieces\":{pieces}}}"));
-    }
-    shared.expect("dev", "totals", &["all=10"]);
-    shared.expect("prod", "totals", &["all=70"]);
-    // The visit from the outbox has advanced the watermark across the repartition topic.
-    shared.expect("dev", "minutes", &["DEV=1"]);
-    shared.expect("prod", "minutes", &["PROD=1"]);
-    latin1_header::write(&shared.servers, "dev.sales", "not a sale");
-    let dead_letters = |environment| {
-        let topic = format!("topic tail tills-tally-dead-letters --env {environment} --until-end --format json");
-        shared.run(&topic).lines().count()
-    };
-    poll::until("the record is dead-lettered", 60, || {
-        (dead_letters("dev") == 1).then_some(()).ok_or("not yet".to_owned())
-    });
-    assert_eq!(dead_letters("prod"), 0);
-    assert!(shared.run("status").contains("dev.tills-tally"));
-
-    let mut topics = in_both(&[
-        "sales",
-        "visits",
-        "cleared",
-        "totals",
-        "minutes",
-        "tills-tally-all-repartition",
-        "tills-tally-by-shop-repartition",
-        "tills-tally-totals-changelog",
-        "tills-tally-minutes-changelog",
-        "tills-tally-retry",
-        "tills-tally-dead-letters",
-    ]);
-    topics.insert("rates".to_owned());
-    assert_eq!(shared.topics(), topics);
-    assert_eq!(shared.groups(), in_both(&["tills-tally", "tills-till.outbox"]));
-    assert_eq!(shared.transactional_ids(), in_both(&["tills-tally-", "tills-till.outbox"]));
-    assert_eq!(shared.subjects(), Ok(in_both(&["money.proto", "tills.Sale", "cleared-value"])));
-
-    // State is rebuilt and restored under the prefix, and the plan accepts what the service has recorded.
-    shared.run("replay tally --env dev --restart --yes");
-    shared.run("topic produce sales --env dev --key tea {\"pieces\":2}");
-    shared.expect("dev", "totals", &["all=10", "all=30"]);
-    shared.expect("prod", "totals", &["all=70"]);
-    let plan = shared.run("plan --env dev --detailed-exitcode");
-    assert!(!plan.contains("rebuil"), "{plan}");
-    up.stop();
-    drop(prod);
-}
-
 const ENVIRONMENTS: &str = "topology: shop
 version: 1
 defaults: { topics: { replication_factor: 1 } }
@@ -392,4 +311,90 @@ fn a_restart_leaves_the_instances_of_another_environment_running() {
         assert_eq!(stderr.contains("Stopped billing"), is_stopped, "{stderr}");
     }
     up.stop();
+}
+
+#[cfg(test)]
+mod compiled {
+    use super::*;
+
+    #[test]
+    fn one_build_runs_in_two_environments_on_one_cluster() {
+        let folder = project::fixture("prefixes", "it-prefixes");
+        let mut shared = Shared::new(&folder);
+        let registry = Registry::spawn(&shared.servers, &[]);
+        shared.registry.clone_from(&registry.url);
+        poll::until("the registry responds", 60, || shared.subjects());
+        let rates = project::manifest(
+            "topology: rates\nversion: 1\ntopics: { rates: { key: string, value: long, cleanup: compact, replication_factor: 1 } }",
+        );
+        binary::run(rates.path(), &["apply", "--yes", "--bootstrap-servers", &shared.servers]).expect_code(0);
+        shared.run("topic produce rates --env dev --key tea 10");
+        for environment in ["prod", "dev"] {
+            shared.run(&format!("apply --yes --env {environment}"));
+            shared.run(&format!(
+                "topic produce visits --env {environment} --key {environment} --timestamp 2020-01-01T00:00:00Z 1"
+            ));
+        }
+
+        // `up` builds and runs `dev`. The same executables run `prod`, with the same state directory and the same database.
+        let mut up = Up::start_with(&folder, &["--env", "dev"], &shared.variables());
+        up.wait_for("in environment dev after", 0, 600);
+        shared.expect("dev", "visits", &["dev=1", "main=1"]);
+        let prod = ["tally", "till"].map(|name| {
+            let mut service = Command::new(Path::new(&binary::target()).join("debug").join(name));
+            service.current_dir(&folder).env("TOPOLOGY_BOOTSTRAP_SERVERS", &shared.servers);
+            service.env("TOPOLOGY_SCHEMA_REGISTRY_URL", &shared.registry).env("TOPOLOGY_MAX_PRODUCER_DELAY", "2s");
+            service.env("TOPOLOGY_STATE_DIR", ".topology/dev/state").env("TOPOLOGY_SETTING_SHOP", "mall");
+            service.stderr(File::create(folder.join(format!("{name}.log"))).expect("the directory is writable"));
+            ChildGuard::spawn(&mut service)
+        });
+        shared.expect("prod", "visits", &["prod=1", "mall=1"]);
+        for (environment, pieces) in [("dev", 1), ("prod", 7)] {
+            shared.run(&format!("topic produce sales --env {environment} --key tea {{\"pieces\":{pieces}}}"));
+        }
+        shared.expect("dev", "totals", &["all=10"]);
+        shared.expect("prod", "totals", &["all=70"]);
+        // The visit from the outbox has advanced the watermark across the repartition topic.
+        shared.expect("dev", "minutes", &["DEV=1"]);
+        shared.expect("prod", "minutes", &["PROD=1"]);
+        latin1_header::write(&shared.servers, "dev.sales", "not a sale");
+        let dead_letters = |environment| {
+            let topic = format!("topic tail tills-tally-dead-letters --env {environment} --until-end --format json");
+            shared.run(&topic).lines().count()
+        };
+        poll::until("the record is dead-lettered", 60, || {
+            (dead_letters("dev") == 1).then_some(()).ok_or("not yet".to_owned())
+        });
+        assert_eq!(dead_letters("prod"), 0);
+        assert!(shared.run("status").contains("dev.tills-tally"));
+
+        let mut topics = in_both(&[
+            "sales",
+            "visits",
+            "cleared",
+            "totals",
+            "minutes",
+            "tills-tally-all-repartition",
+            "tills-tally-by-shop-repartition",
+            "tills-tally-totals-changelog",
+            "tills-tally-minutes-changelog",
+            "tills-tally-retry",
+            "tills-tally-dead-letters",
+        ]);
+        topics.insert("rates".to_owned());
+        assert_eq!(shared.topics(), topics);
+        assert_eq!(shared.groups(), in_both(&["tills-tally", "tills-till.outbox"]));
+        assert_eq!(shared.transactional_ids(), in_both(&["tills-tally-", "tills-till.outbox"]));
+        assert_eq!(shared.subjects(), Ok(in_both(&["money.proto", "tills.Sale", "cleared-value"])));
+
+        // State is rebuilt and restored under the prefix, and the plan accepts what the service has recorded.
+        shared.run("replay tally --env dev --restart --yes");
+        shared.run("topic produce sales --env dev --key tea {\"pieces\":2}");
+        shared.expect("dev", "totals", &["all=10", "all=30"]);
+        shared.expect("prod", "totals", &["all=70"]);
+        let plan = shared.run("plan --env dev --detailed-exitcode");
+        assert!(!plan.contains("rebuil"), "{plan}");
+        up.stop();
+        drop(prod);
+    }
 }

@@ -47,32 +47,6 @@ fn fail(cluster: &Cluster, api: &str, error: &str) {
 }
 
 #[test]
-fn five_hundred_subjects_take_few_round_trips() {
-    let cluster = brokers_with_authorizer(3);
-    let registry = Registry::start(&cluster.bootstrap_servers());
-    // With a shorter round trip, the time that a debug build computes would separate concurrent requests.
-    let network = Network::new(Delays::round_trip_ms(150));
-    let servers = network.kafka(&cluster.bootstrap_servers());
-    let server = servers.split(',').next().unwrap();
-    let url = network.http(&registry.endpoint(""));
-    let [large, small] = ["large", "small"].map(|name| Team::with_registry(name, server, &url, ""));
-    declare(&large, "large", 500, 3);
-    declare(&small, "small", 10, 3);
-    large.expect(APPLY, 0, &[]);
-    small.expect(APPLY, 0, &[]);
-    let plan = traffic(&network, &large, PLAN);
-    assert!(plan.round_trips <= 25, "{plan}");
-    // The first run follows that of another team, so it plans again under the lease.
-    for (days, limit) in [(4, 50), (5, 35)] {
-        declare(&large, "large", 500, days);
-        let apply = traffic(&network, &large, APPLY);
-        assert!(apply.round_trips <= limit, "{apply}");
-    }
-    let plan = traffic(&network, &small, PLAN);
-    assert!(plan.received_bytes <= 500_000, "{plan}");
-}
-
-#[test]
 fn a_plan_fetches_little_and_completes_under_a_rate_limit() {
     let cluster = cluster_with_authorizer();
     let registry = Registry::spawn(&cluster.bootstrap_servers(), &["--rate-limit", "25"]);
@@ -143,4 +117,35 @@ fn a_changed_key_encoding_is_found_after_the_leader_has_moved() {
         "topics: { notes: { value: string, partitions: 1 } }\nproducers: { writer: { topics: [notes] } }\n",
     );
     team.expect(&["plan"], 0, &["get other bytes"]);
+}
+
+#[cfg(test)]
+mod large {
+    use super::*;
+
+    #[test]
+    fn five_hundred_subjects_take_few_round_trips() {
+        let cluster = brokers_with_authorizer(3);
+        let registry = Registry::start(&cluster.bootstrap_servers());
+        // With a shorter round trip, the time that a debug build computes would separate concurrent requests.
+        let network = Network::new(Delays::round_trip_ms(150));
+        let servers = network.kafka(&cluster.bootstrap_servers());
+        let server = servers.split(',').next().unwrap();
+        let url = network.http(&registry.endpoint(""));
+        let [large, small] = ["large", "small"].map(|name| Team::with_registry(name, server, &url, ""));
+        declare(&large, "large", 500, 3);
+        declare(&small, "small", 10, 3);
+        large.expect(APPLY, 0, &[]);
+        small.expect(APPLY, 0, &[]);
+        let plan = traffic(&network, &large, PLAN);
+        assert!(plan.round_trips <= 25, "{plan}");
+        // The first run follows that of another team, so it plans again under the lease.
+        for (days, limit) in [(4, 50), (5, 35)] {
+            declare(&large, "large", 500, days);
+            let apply = traffic(&network, &large, APPLY);
+            assert!(apply.round_trips <= limit, "{apply}");
+        }
+        let plan = traffic(&network, &small, PLAN);
+        assert!(plan.received_bytes <= 500_000, "{plan}");
+    }
 }

@@ -108,7 +108,7 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
     });
     let variables = [SASL, ("TOPOLOGY_SASL_MECHANISM", "AWS_MSK_IAM"), ("TOPOLOGY_AWS_REGION", "eu-west-1")];
     let _service = Service::start("reader", &proxy.address, &[&AWS[..], &variables].concat());
-    let mut python = Command::new(std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
+    let mut python = Command::new(std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets it"));
     python
         .arg(binary::repository().join("tests/peers/python/msk_token.py"))
         .arg("eu-west-1")

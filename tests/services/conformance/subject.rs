@@ -76,7 +76,7 @@ impl Subject {
             Language::Rust => format!("'{}/worker'", project::once("conformance-rust", build_rust).display()),
             Language::Python => {
                 let folder = project::once("conformance-python", || generate("python"));
-                let python = env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it");
+                let python = env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets it");
                 format!(
                     "env PYTHONPATH='{0}/generated/python/src' '{python}' '{0}/python/subject.py'",
                     folder.display()

@@ -36,6 +36,11 @@ const EDITS: [(&str, &str); 9] = [
     ("store: memory", "store: disk"),
 ];
 
+pub(crate) fn build_fixtures() {
+    versions();
+    emptied::restarted();
+}
+
 fn versions() -> [Version; 2] {
     [version("services-derive-old", &[]), version("services-derive-new", &EDITS)]
 }

@@ -35,8 +35,19 @@ const EDITS: [(&str, &str); 3] = [
     ("{ total: sum(event) }", "{ low: min(event), total: sum(event) }"),
 ];
 
+pub(crate) fn build_fixtures() {
+    versions();
+    without_standby();
+    rollouts::flows();
+}
+
 fn versions() -> [Version; 2] {
     [version("services-migrator-old", &[]), version("services-migrator-new", &EDITS)]
+}
+
+/// A standby replica could read the old entries before the assignment, and the restore would continue from it.
+fn without_standby() -> Version {
+    version("services-migrator-without-standby", &[&EDITS[..], &[("standby: true", "standby: false")]].concat())
 }
 
 fn version(name: &str, edits: &[(&str, &str)]) -> Version {
@@ -229,9 +240,7 @@ pub(crate) fn the_old_flow_continues_after_a_refused_or_killed_migration() {
     sales.results.insert(b"stray".to_vec(), b"0 1 0 | 0 1 1 Some(0)".to_vec());
     assert!(migrate("--yes").1.contains("40000 entries"));
     sales.migrations = 1;
-    // A standby replica could read the old entries before the assignment, and the restore would continue from it.
-    let edits = [&EDITS[..], &[("standby: true", "standby: false")]].concat();
-    fleet.deploy(&version("services-migrator-without-standby", &edits).program("lifetime"));
+    fleet.deploy(&without_standby().program("lifetime"));
     fleet.resume(1);
     sales.write(&cluster, &mut Rng::with_seed(8));
     sales.expect(&cluster, "till-totals", &fleet);

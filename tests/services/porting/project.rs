@@ -42,6 +42,8 @@ impl Project {
         fs::remove_dir_all(&parent).ok();
         fs::create_dir_all(&parent).expect("the target directory is writable");
         let mut import = vec!["import", "port", "--bootstrap-servers", servers];
+        // The shared cluster also has the topics of other tests.
+        import.extend(["--include", "orders", "--include", "invoices"]);
         import.extend(registry.into_iter().flat_map(|url| ["--registry-url", url]));
         binary::run(&parent, &import).expect_code(0);
         let project = Self { folder: parent.join("port") };

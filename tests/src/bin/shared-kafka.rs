@@ -1,6 +1,6 @@
 //! Runs Apache Kafka for the test runner.
 //!
-//! * `shared-kafka prepare` downloads what the `interop` tier needs from Maven, and creates the class archive.
+//! * `shared-kafka prepare` downloads Apache Kafka and the Java libraries from Maven, and creates the class archive.
 //! * `shared-kafka single` and `shared-kafka cluster` start one or three nodes, print the `NAME=VALUE` of the variable that tests
 //!   need, and stop the nodes when standard input closes.
 

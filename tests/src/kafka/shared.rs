@@ -16,7 +16,7 @@ use rdkafka::metadata::MetadataTopic;
 use rdkafka::producer::{BaseProducer, Producer as _};
 use rdkafka::topic_partition_list::TopicPartitionList;
 
-use super::{Kafka, NEWEST, START_TIMEOUT_SECONDS, distribution, find};
+use super::{Kafka, START_TIMEOUT_SECONDS, distribution};
 use crate::mock_server::{MockServer, Response};
 use crate::{class_archive, file_lock, jars, poll};
 
@@ -161,13 +161,11 @@ impl Kafka {
     }
 }
 
-/// Downloads the Kafka distributions and Java libraries of the `interop` tier, and creates the class archive if
+/// Downloads Apache Kafka and the Java libraries, and creates the class archive if
 /// `TOPOLOGY_TEST_CLASS_ARCHIVE` names one.
 pub fn prepare() {
     distribution();
-    find(NEWEST);
     jars::folder();
-    jars::strimzi();
     if let Some(archive) = class_archive::path() {
         // An earlier run may have had another version of Java or Kafka.
         drop(fs::remove_file(archive));

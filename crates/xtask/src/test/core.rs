@@ -1,4 +1,4 @@
-//! Builds the suites of the default tier on top of the build of `cargo demo`, without TLS.
+//! Builds the suites of the core on top of the build of `cargo demo`, without TLS.
 //!
 //! Cargo reuses a crate only if its features are the same, so these suites must enable none that the demo lacks.
 
@@ -7,19 +7,15 @@ use std::collections::BTreeSet;
 use super::suite::Suite;
 use crate::shell;
 
-/// The suites whose tests are in the default tier, with their packages.
+/// The suites that have tests in the core, with their packages.
 const SUITES: [(&str, &str); 3] =
     [("codec", "topology-codec"), ("tests/cli", "topology-cli-tests"), ("topology", "topology")];
 
 /// The options of the alias `topology` in `.cargo/config.toml`.
 const DEMO: [&str; 5] = ["--no-default-features", "--features", "topology-cli/demo", "--config", ".cargo/demo.toml"];
 
-/// The variable that makes the default tier use the build of the other tiers.
+/// The variable that makes the core use the build of the other tiers.
 const FULL_BUILD: &str = "TOPOLOGY_TEST_FULL_BUILD";
-
-pub(super) fn contains(suite: &Suite) -> bool {
-    SUITES.iter().any(|(name, _)| *name == suite.name)
-}
 
 pub(super) fn shares_demo_build() -> bool {
     std::env::var_os(FULL_BUILD).is_none()

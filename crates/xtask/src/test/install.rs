@@ -1,4 +1,4 @@
-//! Installs those prerequisites of the tiers `interop` and `soak` that need no root, into the target directory.
+//! Installs those prerequisites of the tests that need no root, into the target directory.
 
 use std::ffi::OsString;
 use std::fs;
@@ -7,8 +7,7 @@ use std::process::Command;
 use std::thread;
 
 use super::kafka;
-use super::programs::{self, Environment};
-use super::tiers::Tier;
+use super::programs::{self, Environment, Needs};
 use crate::shell;
 
 /// Programs that Debian lacks: the name, a shell command that succeeds if it is installed, and the conda-forge package.
@@ -31,44 +30,42 @@ pub(super) fn bin() -> PathBuf {
 }
 
 /// The variables that tell tests where the packages are.
-pub(super) fn environment(tier: Tier) -> Environment {
+pub(super) fn environment(needs: Needs) -> Environment {
     let mut paths = vec![
         ("TOPOLOGY_TEST_PYTHON", "python/bin/python"),
         ("TOPOLOGY_TEST_NODE", "node"),
-        // These two let Python and Java cache compiled libraries between processes.
+        // Python caches compiled libraries here.
         ("PYTHONPYCACHEPREFIX", "python-bytecode"),
-        ("TOPOLOGY_TEST_CLASS_ARCHIVE", "kafka.jsa"),
+        ("TOPOLOGY_TEST_KUBERNETES", "kubernetes"),
+        ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger"),
+        ("TOPOLOGY_TEST_MYSQL", "mysql"),
+        ("TOPOLOGY_TEST_OLDEST_JAVA", "java-17/bin"),
     ];
-    if tier == Tier::Soak {
-        paths.extend([("TOPOLOGY_TEST_KUBERNETES", "kubernetes"), ("TOPOLOGY_TEST_JAEGER", "jaeger/jaeger")]);
-        paths.extend([("TOPOLOGY_TEST_MYSQL", "mysql"), ("TOPOLOGY_TEST_OLDEST_JAVA", "java-17/bin")]);
-    }
+    // The class archive of Apache Kafka pays off only if many nodes start.
+    paths.extend((needs >= Needs::Tools).then_some(("TOPOLOGY_TEST_CLASS_ARCHIVE", "kafka.jsa")));
     let paths = paths.into_iter().map(|(name, path)| (name, install_path(path).into()));
     paths.chain([("PYTHONDONTWRITEBYTECODE", OsString::new())]).collect()
 }
 
 /// Returns a message for each missing program that neither Debian nor this module can install.
-pub(super) fn unobtainable(tier: Tier) -> Vec<String> {
-    let (mut missing, has_micromamba) = (Vec::new(), programs::succeeds("command -v micromamba"));
-    if tier >= Tier::Interop && !has_micromamba {
-        let absent = FROM_CONDA.iter().filter(|(_, probe, _)| !programs::succeeds(probe));
-        missing.extend(absent.map(|(.., package)| format!("{package}, or micromamba to install it,")));
-    }
-    if tier == Tier::Soak {
-        missing.extend((!has_micromamba).then(|| "micromamba".to_owned()));
-        let has_go = programs::succeeds("go version | grep -E 'go1[.](2[7-9]|[3-9][0-9])'");
-        missing.extend((!has_go).then(|| "Go 1.27 or later".to_owned()));
-    }
-    missing.iter().map(|program| format!("the {tier} tests need {program} on the PATH")).collect()
+pub(super) fn unobtainable(needs: Needs) -> Vec<String> {
+    let programs = [
+        (Needs::Tools, "command -v micromamba", "micromamba"),
+        (Needs::Tools, "go version | grep -E 'go1[.](2[7-9]|[3-9][0-9])'", "Go 1.27 or later"),
+    ];
+    let missing = programs.into_iter().filter(|(first, probe, _)| *first <= needs && !programs::succeeds(probe));
+    missing.map(|(.., program)| format!("these tests need {program} on the PATH")).collect()
 }
 
-/// Installs one of the [`SERVERS`], or for any other name the missing prerequisites that tests have in common.
+/// Installs one of the [`SERVERS`], or what the tests of a level of [`Needs`] have in common.
 pub(crate) fn run(name: &str) -> Result<(), String> {
-    if let Some((_, install)) = SERVERS.iter().find(|(server, _)| *server == name) {
-        return install();
-    }
+    let steps: Vec<Step> = match name {
+        "peers" => vec![python, || java(Needs::Peers)],
+        "tools" => vec![|| java(Needs::Tools), node, conda_programs, promtool],
+        _ => SERVERS.iter().filter(|(server, _)| *server == name).map(|(_, step)| *step).collect(),
+    };
     thread::scope(|scope| {
-        let steps = [python, node, java, conda_programs, promtool].map(|step| scope.spawn(step));
+        let steps: Vec<_> = steps.into_iter().map(|step| scope.spawn(step)).collect();
         steps.into_iter().try_for_each(|step| step.join().expect("an install step does not panic"))
     })
 }
@@ -111,8 +108,10 @@ fn node() -> Result<(), String> {
     })
 }
 
-fn java() -> Result<(), String> {
-    shell::step("Apache Kafka and Java libraries", kafka::program(&environment(Tier::Interop)).arg("prepare"))
+fn java(needs: Needs) -> Result<(), String> {
+    let mut prepare = kafka::program(&Vec::new());
+    prepare.arg("prepare").env_remove("TOPOLOGY_TEST_CLASS_ARCHIVE").envs(environment(needs));
+    shell::step("Apache Kafka and Java libraries", &mut prepare)
 }
 
 fn conda(name: &str, packages: &[&str]) -> Result<(), String> {

@@ -35,6 +35,8 @@ pub(super) struct Job {
     pub(super) locks: BTreeSet<String>,
     /// The names of the jobs that must finish first.
     pub(super) after: Vec<String>,
+    /// Whether it installs programs or builds a fixture. No test starts beside such a job.
+    pub(super) is_setup: bool,
     pub(super) kafka: Vec<Arc<SharedKafka>>,
 }
 
@@ -67,7 +69,7 @@ type Elapsed = (Duration, Duration);
 impl Job {
     pub(super) fn new(name: impl Into<String>, tier: Tier, command: Command, expected: Expected) -> Self {
         let (locks, after, kafka) = (BTreeSet::new(), Vec::new(), Vec::new());
-        Self { name: name.into(), tier, command, expected, locks, after, kafka }
+        Self { name: name.into(), tier, command, expected, locks, after, is_setup: false, kafka }
     }
 
     pub(super) fn run(mut self) -> Outcome {
@@ -188,7 +190,7 @@ mod tests {
     fn job(names: &[&str]) -> Job {
         let expected =
             Expected::Tests { suite: "it".to_owned(), names: names.iter().map(ToString::to_string).collect() };
-        Job::new("group", Tier::Default, Command::new("true"), expected)
+        Job::new("group", Tier::Core, Command::new("true"), expected)
     }
 
     #[test]

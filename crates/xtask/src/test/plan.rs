@@ -1,22 +1,23 @@
-//! Turns tests into jobs: it groups them into processes, and gives each its environment, locks and shared clusters.
+//! Turns tests into jobs: it groups them into processes, and gives each its environment, locks and prerequisites.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::job::{Expected, Job};
 use super::kafka::SharedKafka;
 use super::part::Part;
-use super::pool;
-use super::programs::{self, Environment};
-use super::tiers::{Test, Tier};
+use super::programs::{self, Environment, Needs};
+use super::tiers::{Module, Test, Tier};
+use super::{pool, sources};
 use crate::shell;
 use crate::supervisor::{self, Priority};
 
-/// The name of the job that installs what the tiers `interop` and `soak` need.
-const INSTALL: &str = "install";
-
-/// The lock held by tests that run Cargo. These tests are the critical path, so other tests get a lower priority.
+/// The lock held by tests that run Cargo.
 pub(super) const CARGO: &str = "cargo";
+
+/// The variable that makes a test fail instead of building a fixture beside tests with deadlines.
+pub(super) const NO_BUILDS: &str = "TOPOLOGY_TEST_NO_BUILDS";
 
 /// The environment variables that scale tests up in the soak tier: more random seeds, longer runs and more process
 /// kills.
@@ -38,26 +39,27 @@ const FEW_SEEDS: [(&str, &str); 1] = [("TOPOLOGY_SIMULATION", "0..2")];
 
 /// Why a tier runs a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Variant {
+pub(super) enum Variant {
     /// The test belongs to the tier.
     Own,
-    /// The test runs again with the implementation of `host` that macOS uses.
+    /// The test runs again in `full`, with the implementation of `host` that macOS uses.
     PortableHost,
-    /// The test runs again in the soak tier, with more random seeds or process kills.
+    /// The test runs again in `soak`, with more random seeds or process kills.
     Scaled,
-    /// The test runs again in the soak tier, with its services behind a delaying proxy.
+    /// The test runs again in `soak`, with its services behind a delaying proxy.
     Remote,
 }
 
 impl Variant {
-    fn of(test: &Test<'_>, tier: Tier) -> impl Iterator<Item = Self> {
+    /// How often, and why, a tier runs the tests of a module.
+    pub(super) fn of(module: &Module, tier: Tier) -> impl Iterator<Item = Self> {
         let local = match tier {
-            _ if test.tier == tier => Some(Self::Own),
-            Tier::Interop if test.has("portable-host") => Some(Self::PortableHost),
-            Tier::Soak if test.has("scales") => Some(Self::Scaled),
+            _ if module.tier == tier => Some(Self::Own),
+            Tier::Full if module.has("portable-host") => Some(Self::PortableHost),
+            Tier::Soak if module.has("scales") => Some(Self::Scaled),
             _ => None,
         };
-        local.into_iter().chain((tier == Tier::Soak && test.has("remote")).then_some(Self::Remote))
+        local.into_iter().chain((tier == Tier::Soak && module.has("remote")).then_some(Self::Remote))
     }
 
     fn suffix(self) -> &'static str {
@@ -70,86 +72,73 @@ impl Variant {
     }
 }
 
-/// Creates the jobs for those of `tests` that run in this part of `tier`.
+/// Creates the jobs for those of `tests` that run in this part of `tier`, and the jobs that prepare them.
 pub(super) fn jobs(tests: &[Test<'_>], tier: Tier, part: Part) -> Result<Vec<Job>, String> {
     let mut groups: BTreeMap<(Variant, &str, &str), Vec<&Test<'_>>> = BTreeMap::new();
     for test in tests {
-        let group = test.values("serial").next().unwrap_or(test.name);
-        for variant in Variant::of(test, tier) {
+        let group = if test.module.has("serial") { &test.module.path } else { test.name };
+        for variant in Variant::of(test.module, tier) {
             groups.entry((variant, &test.suite.name, group)).or_default().push(test);
         }
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     if part != Part::WHOLE {
-        groups.sort_by_cached_key(|((variant, ..), tests)| cost_class(*variant, tests));
+        groups.sort_by_cached_key(|((variant, ..), tests)| cost_class(*variant, tests[0].module));
     }
-    let environment = environment(tier)?;
+    let mut environments = BTreeMap::new();
     let mut clusters: BTreeMap<&str, Arc<SharedKafka>> = BTreeMap::new();
-    let (mut jobs, mut servers) = (Vec::new(), BTreeSet::new());
+    let (mut jobs, mut setup) = (Vec::new(), BTreeMap::new());
     for ((variant, _, group), tests) in part.select(groups) {
-        let mut job = job(group, &tests, tier, variant);
+        let (mut job, needs) = (job(group, &tests, tier, variant), Needs::of(tests[0].module));
+        let environment = match environments.entry(needs) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(environment(tier, needs)?),
+        };
         job.command.envs(environment.iter().cloned());
-        if variant == Variant::Remote {
-            job.command.envs(with_overrides(&REMOTE));
-        }
-        if tier != Tier::Soak && !tests.iter().any(|test| test.has("all-seeds")) {
-            job.command.envs(with_overrides(&FEW_SEEDS));
-        }
-        for size in tests.iter().flat_map(|test| test.values("kafka")) {
+        job.command.envs(with_overrides(if variant == Variant::Remote { &REMOTE } else { &[] }));
+        for size in tests[0].module.values("kafka") {
             let start = || Arc::new(SharedKafka::new(size, environment.clone()));
             job.kafka.push(Arc::clone(clusters.entry(size).or_insert_with(start)));
         }
-        job.after.extend((tier >= Tier::Interop).then(|| format!("{INSTALL} {tier}")));
-        for server in tests.iter().flat_map(|test| test.values("needs")) {
-            job.after.push(format!("{INSTALL} {server}"));
-            servers.insert(server);
+        for mut step in prerequisites(tests[0], tier) {
+            step.command.envs(environment.iter().cloned());
+            job.after.push(step.name.clone());
+            setup.entry(step.name.clone()).or_insert(step);
         }
         jobs.push(job);
     }
-    if tier >= Tier::Interop && !jobs.is_empty() {
-        // Their lock keeps them in this order.
-        let common = tier.to_string();
-        let names = std::iter::once(common.as_str()).chain(servers);
-        jobs.splice(..0, names.map(|name| install_job(name, tier, &environment)));
-    }
-    Ok(jobs)
+    Ok(setup.into_values().chain(jobs).collect())
 }
 
 /// Jobs of one class take about equally long, and those with the same lock run one after another. Each part should
 /// therefore get its share of every class.
-fn cost_class<'a>(variant: Variant, tests: &[&Test<'a>]) -> (bool, BTreeSet<&'a str>) {
-    (variant != Variant::Remote && tests.iter().any(|test| test.has("scales")), locks(tests))
+fn cost_class(variant: Variant, module: &Module) -> (bool, BTreeSet<&str>) {
+    (variant != Variant::Remote && module.has("scales"), module.values("lock").collect())
 }
 
-fn locks<'a>(tests: &[&Test<'a>]) -> BTreeSet<&'a str> {
-    tests.iter().flat_map(|test| test.values("lock")).collect()
-}
-
-fn install_job(name: &str, tier: Tier, environment: &Environment) -> Job {
-    let mut command = supervisor::command(Priority::Normal, shell::this_program());
-    command.args([INSTALL, name]).envs(environment.iter().cloned());
-    let mut job = Job::new(format!("{INSTALL} {name}"), tier, command, Expected::Success);
-    job.locks.insert(INSTALL.to_owned());
-    job
-}
-
-/// Sorts jobs into the order in which they should start.
-///
-/// Jobs with an exclusive lock come first, because they run serially and determine the total time. The jobs of a shared
-/// cluster stay together, so that the cluster does not sit idle. CPU-bound jobs come last.
-pub(super) fn sort(jobs: &mut [Job]) {
-    jobs.sort_by_key(|job| {
-        let is_exclusive = job.locks.iter().any(|lock| lock != pool::CPU);
-        (!is_exclusive, job.kafka.is_empty(), job.kafka.first().map(Arc::as_ptr), job.locks.contains(pool::CPU))
-    });
+/// The jobs that install the programs and build the fixtures of a test.
+fn prerequisites(test: &Test<'_>, tier: Tier) -> Vec<Job> {
+    let step = |task: &str, name: &str, program| {
+        let mut command = supervisor::command(Priority::Normal, program);
+        command.args([task, name]);
+        let mut job = Job::new(format!("{task} {name}"), tier, command, Expected::Success);
+        job.locks.insert(task.to_owned());
+        Job { is_setup: true, ..job }
+    };
+    let sets = Needs::of(test.module).installs().iter().map(|name| step("install", name, shell::this_program()));
+    let sets: Vec<Job> = sets.collect();
+    let servers = test.module.values("needs").map(|name| step("install", name, shell::this_program()));
+    let fixtures = test.module.values("fixture").map(|name| step("build", name, test.suite.executable.clone()));
+    let after: Vec<String> = sets.iter().map(|job| job.name.clone()).collect();
+    sets.into_iter().chain(servers.chain(fixtures).map(|job| Job { after: after.clone(), ..job })).collect()
 }
 
 fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
-    let suite = tests[0].suite;
+    let Test { suite, module, .. } = tests[0];
     let names: Vec<String> = tests.iter().map(|test| test.name.to_owned()).collect();
-    let locks = locks(tests);
-    let priority = if locks.contains(CARGO) { Priority::Normal } else { Priority::Low };
-    let mut command = supervisor::command(priority, &suite.executable);
+    let mut locks: BTreeSet<String> = module.values("lock").map(str::to_owned).collect();
+    locks.extend(suite.has_unit_tests.then(|| pool::CPU.to_owned()));
+    let mut command = supervisor::command(Priority::Normal, &suite.executable);
     command.args(["--exact", "--test-threads", "1", "--color", "never"]);
     // `libtest-mimic` accepts only one name filter but any number of `--skip` options, so skip all other tests.
     if let [name] = names.as_slice() {
@@ -159,19 +148,17 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     }
     // Without `INSTA_WORKSPACE_ROOT`, insta would run Cargo to find the snapshots.
     command.current_dir(shell::root().join(&suite.directory)).env("INSTA_WORKSPACE_ROOT", shell::root());
+    command.envs((!locks.contains(CARGO)).then_some((NO_BUILDS, "1")));
     command.envs((variant == Variant::PortableHost).then_some(("TOPOLOGY_TEST_PORTABLE_HOST", "1")));
     let name = format!("{}{}", suite.name, variant.suffix());
-    let mut job = Job::new(format!("{name} {group}"), tier, command, Expected::Tests { suite: name, names });
-    job.locks.extend(locks.into_iter().map(str::to_owned));
-    job.locks.extend(suite.has_unit_tests.then(|| pool::CPU.to_owned()));
-    job
+    Job { locks, ..Job::new(format!("{name} {group}"), tier, command, Expected::Tests { suite: name, names }) }
 }
 
-fn environment(tier: Tier) -> Result<Environment, String> {
-    let mut environment = programs::environment(tier)?;
-    environment.extend(with_overrides(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
-    // The run id lets tests that share a project build that project only once per run.
-    environment.extend(with_overrides(&[("TOPOLOGY_TEST_RUN", super::run_id())]));
+fn environment(tier: Tier, needs: Needs) -> Result<Environment, String> {
+    let mut environment = programs::environment(needs)?;
+    environment.extend(with_overrides(if tier == Tier::Soak { &SOAK } else { &FEW_SEEDS }));
+    // A fixture is built only once for each state of the sources.
+    environment.push(("TOPOLOGY_TEST_RUN", sources::fingerprint()?.into()));
     Ok(environment)
 }
 
@@ -183,17 +170,29 @@ fn with_overrides(defaults: &[(&'static str, &str)]) -> Environment {
 #[cfg(test)]
 mod tests {
     use super::super::suite::Suite;
-    use super::super::tiers::Rules;
+    use super::super::tiers::Modules;
     use super::*;
+
+    fn planned(text: &str, tier: Tier, part: &str) -> Vec<(String, Vec<String>)> {
+        let (modules, suites) = (Modules::parse(text).unwrap(), [Suite::of("it", &["a::1", "a::2", "b::1", "b::2"])]);
+        let jobs = jobs(&modules.assign(&suites).unwrap(), tier, part.parse().unwrap()).unwrap();
+        jobs.into_iter().map(|job| (job.name, job.after)).collect()
+    }
 
     #[test]
     fn the_parts_share_the_scaled_tests_and_those_of_each_lock() {
-        let rules = "# The locks:\n#   jvm  Java\n\nit * soak\nit a|c scales\nit b|d lock=jvm";
-        let (rules, suites) = (Rules::parse(rules).unwrap(), [Suite::of("it", &["a", "b", "c", "d"])]);
-        let tests = rules.assign(&suites).unwrap();
-        let names = |part: &str| -> Vec<String> {
-            jobs(&tests, Tier::Soak, part.parse().unwrap()).unwrap().into_iter().map(|job| job.name).collect()
-        };
-        assert_eq!(["1/2", "2/2"].map(names), [["install soak", "it b", "it a"], ["install soak", "it d", "it c"]]);
+        let text = "# The locks:\n#   jvm  Java\n\nit a ci scales\nit b soak lock=jvm";
+        let names = |part| Vec::from_iter(planned(text, Tier::Soak, part).into_iter().map(|job| job.0)).join(", ");
+        let expected =
+            ["1", "2"].map(|test| format!("install peers, install tools, it b::{test}, it (scaled) a::{test}"));
+        assert_eq!(["1/2", "2/2"].map(names), expected);
+    }
+
+    #[test]
+    fn only_the_fixtures_of_the_tier_are_built() {
+        let jobs = planned("it a ci serial peers fixture=shop\nit b full fixture=bank", Tier::Ci, "1/1");
+        let expected =
+            r#"[("build shop", ["install peers"]), ("install peers", []), ("it a", ["install peers", "build shop"])]"#;
+        assert_eq!(format!("{jobs:?}"), expected);
     }
 }

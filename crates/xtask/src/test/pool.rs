@@ -3,7 +3,9 @@
 //! Tests with servers spend most of their time waiting, so there are several slots for each core, and always one
 //! for a job without an exclusive lock. While the cores still have time to spare, further jobs start one at a time.
 //! Locks separate jobs that would interfere with each other. Each lock is exclusive, except [`CPU`] and [`IDLE`].
+//! Tests have deadlines, so they start only when all programs are installed and all fixtures are built.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc;
 use std::thread;
 
@@ -28,8 +30,13 @@ pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) 
     let (sender, receiver) = mpsc::channel();
     let mut running: Vec<(String, Vec<String>)> = Vec::new();
     let mut load = Load::new();
+    let mut setup: BTreeSet<String> = waiting.iter().filter(|job| job.is_setup).map(|job| job.name.clone()).collect();
+    let mut tests: Vec<Job> = waiting.extract_if(.., |job| !job.is_setup && !job.locks.contains(IDLE)).collect();
     thread::scope(|scope| {
         loop {
+            if setup.is_empty() {
+                waiting.append(&mut tests);
+            }
             while let Some(index) = next(&waiting, &running, cores)
                 .or_else(|| load.take_spare_period(cores).then(|| additional(&waiting, &running, cores))?)
             {
@@ -45,8 +52,15 @@ pub(super) fn run(mut waiting: Vec<Job>, mut on_end: impl FnMut(&str, Outcome)) 
             // A compiler that only printed warnings has still written its output, so its dependent jobs can run.
             let is_fatal = !outcome.has_succeeded;
             on_end(&name, outcome);
-            for job in waiting.extract_if(.., |job| is_fatal && job.after.contains(&name)) {
-                on_end(&job.name, job.abandon());
+            setup.remove(&name);
+            let mut failed = Vec::from_iter(is_fatal.then_some(name));
+            while let Some(name) = failed.pop() {
+                let depends = |job: &mut Job| job.after.contains(&name);
+                for job in waiting.extract_if(.., depends).chain(tests.extract_if(.., depends)) {
+                    on_end(&job.name, job.abandon());
+                    setup.remove(&job.name);
+                    failed.push(job.name);
+                }
             }
         }
     });
@@ -72,7 +86,8 @@ fn additional(waiting: &[Job], running: &[(String, Vec<String>)], cores: usize) 
     position.filter(|_| running.len() < cores * MAX_JOBS_PER_CORE)
 }
 
-fn is_light(job: &Job) -> bool {
+/// Whether a job holds no exclusive lock.
+pub(super) fn is_light(job: &Job) -> bool {
     job.locks.iter().all(|lock| lock == CPU)
 }
 
@@ -96,7 +111,7 @@ mod tests {
     use super::*;
 
     fn job(name: &str, locks: &[&str], after: &[&str]) -> Job {
-        let mut job = Job::new(name, Tier::Default, Command::new("true"), Expected::Success);
+        let mut job = Job::new(name, Tier::Core, Command::new("true"), Expected::Success);
         job.locks.extend(locks.iter().map(ToString::to_string));
         job.after.extend(after.iter().map(ToString::to_string));
         job

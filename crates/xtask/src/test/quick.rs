@@ -1,16 +1,14 @@
 //! The edit-test loop: builds and runs only the tests of one crate, or of one suite.
 
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 use super::part::Part;
+use super::programs::{self, Needs};
 use super::report::Report;
-use super::suite::{Suite, integration_name};
-use super::tiers::{Rules, Test, Tier};
-use super::{compiler, plan, programs};
+use super::suite::Suite;
+use super::tiers::{Modules, Test, Tier};
+use super::{compiler, plan};
 use crate::workspace::{self, Package};
-
-/// The time budget for rebuilding and testing one crate after an edit.
-const BUDGET: Duration = Duration::from_mins(1);
 
 /// The integration suites with snapshot tests: the crate under test, the suite, and the tests' name prefixes.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
@@ -38,65 +36,38 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
     let is_quick = |test: &Test<'_>| {
         let prefixes = snapshots.iter().find(|(_, suite, _)| *suite == test.suite.name).map(|(.., prefixes)| prefixes);
         let is_selected = prefixes.is_none_or(|prefixes| prefixes.iter().any(|prefix| test.name.starts_with(prefix)));
-        is_selected && test.tier <= Tier::Extended && test.values("lock").all(|lock| lock != plan::CARGO)
+        is_selected
+            && Needs::of(test.module) <= Needs::OpenSsl
+            && test.module.values("lock").all(|lock| lock != plan::CARGO)
     };
-    run_suites(&names, only.map(|_| BUDGET), &[], is_quick)
+    run_suites(&names, &[], is_quick)
 }
 
 /// Runs the tests of a suite whose names contain one of the filters. Each test gets the environment of its own tier.
 pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
     let is_selected = |test: &Test<'_>| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
-    run_suites(&[suite], None, filters, is_selected)
+    run_suites(&[suite], filters, is_selected)
 }
 
 /// Builds the named suites and runs the selected tests. Fails unless each of the `filters` matches a selected test.
-fn run_suites(
-    names: &[&str],
-    budget: Option<Duration>,
-    filters: &[&str],
-    is_selected: impl Fn(&Test<'_>) -> bool,
-) -> Result<(), String> {
-    let (rules, packages) = (Rules::read()?, workspace::packages()?);
-    let commands: Vec<Vec<&str>> = names.iter().map(|name| build_command(&packages, name)).collect::<Result<_, _>>()?;
-    programs::require(Tier::Extended)?;
+fn run_suites(names: &[&str], filters: &[&str], is_selected: impl Fn(&Test<'_>) -> bool) -> Result<(), String> {
+    let modules = Modules::read()?;
     compiler::enable_incremental()?;
-    let report = Report::start(budget)?;
-    let mut suites = Vec::new();
-    for command in &commands {
-        suites.extend(Suite::build(command)?);
-    }
-    let mut tests = rules.assign(&suites)?;
+    let report = Report::start(None)?;
+    let suites = Suite::build(&BTreeSet::from_iter(names.iter().copied()))?;
+    let mut tests = modules.assign(&suites)?;
     tests.retain(is_selected);
     if let Some(filter) = filters.iter().find(|filter| !tests.iter().any(|test| test.name.contains(**filter))) {
         return Err(format!("no test of {} has `{filter}` in its name; a filter has no wildcards", names.join(" or ")));
     }
-    let highest = tests.iter().map(|test| test.tier).max().ok_or("no test matches")?;
-    programs::require(highest)?;
+    programs::require(tests.iter().map(|test| Needs::of(test.module)).max().ok_or("no test matches")?)?;
     let mut jobs = Vec::new();
-    for tier in [Tier::Default, Tier::Extended, Tier::Lint, Tier::Interop, Tier::Soak] {
-        let own: Vec<Test<'_>> = tests.iter().filter(|test| test.tier == tier).cloned().collect();
+    for tier in Tier::ALL {
+        let own: Vec<Test<'_>> = tests.iter().filter(|test| test.module.tier == tier).cloned().collect();
         jobs.extend(plan::jobs(&own, tier, Part::WHOLE)?);
     }
-    super::run_jobs(jobs, report)
-}
-
-/// The Cargo arguments that build one suite without building the crates that depend on its package.
-fn build_command<'a>(packages: &'a [Package], suite: &'a str) -> Result<Vec<&'a str>, String> {
-    for package in packages {
-        if let Some(target) = package.unit_tests().filter(|_| package.short_name() == suite) {
-            return Ok([&["test", "--no-run", "--package", &package.name], &target[..]].concat());
-        }
-        let is_suite = |target: &&str| integration_name(package.short_name(), target) == suite;
-        if let Some(target) = package.integration_tests().find(is_suite) {
-            let programs =
-                ["--package=topology-cli", "--bin=topology", "--package=topology-tests", "--bin=shared-kafka"];
-            let programs = if suite.starts_with("tests/") { &programs[..] } else { &[] };
-            return Ok([&["build", "--package", &package.name, "--test", target], programs].concat());
-        }
-    }
-    let suites = packages.iter().flat_map(|package| {
-        let integration = package.integration_tests().map(|target| integration_name(package.short_name(), target));
-        package.unit_tests().map(|_| package.short_name().to_owned()).into_iter().chain(integration)
-    });
-    Err(format!("there is no suite `{suite}`; there are {}", suites.collect::<Vec<_>>().join(", ")))
+    // Tiers can have prerequisites in common.
+    let mut names = BTreeSet::new();
+    jobs.retain(|job| names.insert(job.name.clone()));
+    super::run_jobs(jobs, report, None)
 }

@@ -1,19 +1,20 @@
 //! Records what a release offers and stores, so that the tests can compare every later build with it.
 //!
-//! The release's source gives the Rust API. The tests with the option `records` write everything else, when they run
-//! with the release's binary.
+//! The tests with the option `records` write the fixtures when they run with the release's binary.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::job::{Expected, Job};
+use super::job::Job;
+use super::programs::{self, Needs};
 use super::report::Report;
-use super::rust_api::{self, RELEASES};
 use super::suite::Suite;
-use super::tiers::{Rules, Tier};
-use super::units::Units;
-use super::{plan, programs};
-use crate::{features, shell, workspace};
+use super::tiers::{Modules, Test, Tier};
+use super::{Part, plan};
+use crate::{features, shell};
+
+/// The directory that has a subdirectory for each release.
+const RELEASES: &str = "tests/fixtures/released";
 
 /// Records `commit` as the release `name`. A recording that fails is removed.
 pub(crate) fn run(name: &str, commit: &str) -> Result<(), String> {
@@ -28,17 +29,18 @@ pub(crate) fn run(name: &str, commit: &str) -> Result<(), String> {
              help: to record its commit again, delete `{RELEASES}/{name}`"
         ));
     }
-    programs::require(Tier::Interop)?;
+    programs::require(Needs::OpenSsl)?;
     let report = Report::start(None)?;
     let source = extract(commit)?;
     let binary = binary(&source)?;
     let mut jobs = tests()?;
     for job in &mut jobs {
         job.command.env("TOPOLOGY_RECORD", name).env("TOPOLOGY_RECORD_SOURCE", &source).env("TOPOLOGY_BIN", &binary);
+        // No fixture of an ordinary run or of another recording is reused.
+        job.command.env("TOPOLOGY_TEST_RUN", std::process::id().to_string()).env_remove(plan::NO_BUILDS);
     }
-    jobs.extend(libraries(&source, &release)?);
     shell::recreate(&release)?;
-    super::run_jobs(jobs, report).inspect_err(|_| drop(fs::remove_dir_all(&release)))
+    super::run_jobs(jobs, report, None).inspect_err(|_| drop(fs::remove_dir_all(&release)))
 }
 
 /// Extracts the files of a commit with the current time, so that Cargo reuses nothing of an earlier recording.
@@ -81,20 +83,16 @@ fn binary(source: &Path) -> Result<PathBuf, String> {
 }
 
 fn tests() -> Result<Vec<Job>, String> {
-    let rules = Rules::read()?;
-    let suites = Suite::build_all()?;
-    let mut tests = rules.assign(&suites)?;
-    tests.retain(|test| test.has("records"));
-    for test in &mut tests {
-        test.tier = Tier::Interop;
+    let modules = Modules::read()?;
+    let names = modules.0.iter().filter(|module| module.has("records")).map(|module| module.suite.as_str());
+    let suites = Suite::build(&names.collect())?;
+    let tests = modules.assign(&suites)?;
+    let mut jobs = Vec::new();
+    for tier in Tier::ALL {
+        let is_own = |test: &&Test<'_>| test.module.has("records") && test.module.tier == tier;
+        jobs.extend(plan::jobs(&Vec::from_iter(tests.iter().filter(is_own).cloned()), tier, Part::WHOLE)?);
     }
-    plan::jobs(&tests, Tier::Interop, super::Part::WHOLE)
-}
-
-fn libraries(source: &Path, release: &Path) -> Result<Vec<Job>, String> {
-    let units = Units::plan(source, &["--lib", "--all-features"])?;
-    let mut jobs: Vec<Job> = units.list.iter().map(|unit| units.check(unit, "rustc")).collect();
-    jobs.extend(rust_api::record(&units, &workspace::packages_of(source)?, release)?);
-    // The warnings of a release cannot be fixed any more.
-    Ok(jobs.into_iter().map(|job| Job { expected: Expected::Success, ..job }).collect())
+    // A recording builds its own fixtures, with the release.
+    jobs.retain(|job| !job.is_setup);
+    Ok(jobs)
 }

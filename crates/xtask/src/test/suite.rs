@@ -3,11 +3,18 @@
 //! Cargo resolves features from the packages that a command selects. Every build but that of [`super::core`] selects
 //! [`features::PACKAGE`], which enables the features of the whole workspace, so these builds share their artifacts.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::{features, shell, workspace};
+use super::programs::{self, Needs};
+use crate::workspace::{self, Package};
+use crate::{features, shell};
+
+/// The Cargo arguments for the programs that the suites in `tests` run.
+const PROGRAMS: [&str; 4] =
+    ["--package=topology-cli", "--bin=topology", "--package=topology-tests", "--bin=shared-kafka"];
 
 /// A test binary.
 #[derive(Clone, Debug, Default)]
@@ -24,17 +31,34 @@ pub(super) struct Suite {
 }
 
 impl Suite {
-    /// Builds every suite, and the programs that tests run. Benchmarks are left to clippy, because no test runs them.
-    pub(super) fn build_all() -> Result<Vec<Self>, String> {
-        Self::build(&["build", "--workspace", "--tests", "--bin=topology", "--bin=shared-kafka", "--bin=api-guard"])
-    }
-
-    /// Like [`Self::compile`], with the features of the whole workspace.
-    pub(super) fn build(command: &[&str]) -> Result<Vec<Self>, String> {
-        if command.contains(&"--workspace") {
-            return Self::compile(command);
+    /// Builds the suites with these names and the programs that they run, with the features of the whole workspace.
+    pub(super) fn build(names: &BTreeSet<&str>) -> Result<Vec<Self>, String> {
+        let packages = workspace::packages()?;
+        let targets = targets(&packages);
+        if let Some(name) = names.iter().find(|name| !targets.contains_key(**name)) {
+            return Err(format!(
+                "there is no suite `{name}`; there are {}",
+                Vec::from_iter(targets.into_keys()).join(", ")
+            ));
         }
-        Self::compile(&[command, &["--package", features::PACKAGE]].concat())
+        programs::require(Needs::OpenSsl)?;
+        // Cargo applies `--lib` and `--test` to every selected package, so each kind of target has its own command.
+        let mut commands: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+        for (name, Target { package, kind, option }) in targets.iter().filter(|(name, _)| names.contains(&***name)) {
+            let arguments = commands.entry(kind).or_default();
+            arguments.extend([format!("--package={package}"), option.clone()]);
+            if name.starts_with("tests/") {
+                arguments.extend(PROGRAMS.map(str::to_owned));
+            }
+        }
+        let mut suites = Vec::new();
+        for (kind, arguments) in commands {
+            let mut command: Vec<&str> = kind.split(' ').chain(arguments.iter().map(String::as_str)).collect();
+            command.extend(["--package", features::PACKAGE]);
+            suites.extend(Self::compile(&command)?);
+        }
+        suites.retain(|suite| names.contains(&*suite.name));
+        Ok(suites)
     }
 
     /// Runs a Cargo build command, and returns the test binaries that it produced.
@@ -75,7 +99,30 @@ impl Suite {
     }
 }
 
+/// How Cargo builds a suite.
+pub(super) struct Target<'a> {
+    package: &'a str,
+    /// The Cargo command.
+    kind: &'static str,
+    option: String,
+}
+
+/// Every suite of the workspace, by name.
+pub(super) fn targets(packages: &[Package]) -> BTreeMap<String, Target<'_>> {
+    let mut targets = BTreeMap::new();
+    for package in packages {
+        let target = |kind, option| Target { package: &package.name, kind, option };
+        if let Some(option) = package.unit_tests() {
+            targets.insert(package.short_name().to_owned(), target("test --no-run", option));
+        }
+        for name in package.integration_tests() {
+            targets.insert(integration_name(package.short_name(), name), target("build", format!("--test={name}")));
+        }
+    }
+    targets
+}
+
 /// The name of an integration suite: `tests/cli` for the target `cli` of the package in `tests`, or in `tests/cli`.
-pub(super) fn integration_name(package: &str, target: &str) -> String {
+fn integration_name(package: &str, target: &str) -> String {
     if Path::new(package).ends_with(target) { package.to_owned() } else { format!("{package}/{target}") }
 }

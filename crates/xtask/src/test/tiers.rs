@@ -1,47 +1,35 @@
-//! Assigns each test to one tier, by the rules of `tests/tiers.txt`. That file explains its own format.
+//! Gives each test the tier, the subject and the options of its module, from `tests/tiers.txt`. That file explains its
+//! own format.
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::time::Duration;
 
+use super::install;
 use super::suite::Suite;
-use super::{core, install};
 use crate::shell;
 
 const FILE: &str = "tests/tiers.txt";
+
+/// The module that contains all tests of a suite.
+const ROOT: &str = ".";
 
 /// A set of tests that one command runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tier {
     #[default]
-    Default,
-    Extended,
-    Lint,
-    Interop,
+    Core,
+    Ci,
+    Full,
     Soak,
 }
 
 impl Tier {
-    /// Parses a tier name from the command line or from `tests/tiers.txt`.
-    pub(crate) fn parse(word: &str) -> Option<Self> {
-        match word {
-            "default" => Some(Self::Default),
-            "extended" => Some(Self::Extended),
-            "lint" => Some(Self::Lint),
-            "interop" => Some(Self::Interop),
-            "soak" | "long" => Some(Self::Soak),
-            _ => None,
-        }
-    }
+    pub(super) const ALL: [Self; 4] = [Self::Core, Self::Ci, Self::Full, Self::Soak];
 
-    /// The time budget on 2 cores. Only the default tier's budget includes the build of a fresh clone.
-    pub(super) fn budget(self) -> Option<Duration> {
-        match self {
-            Self::Default => Some(Duration::from_mins(15)),
-            Self::Extended | Self::Lint => Some(Duration::from_mins(5)),
-            Self::Interop => Some(Duration::from_mins(10)),
-            Self::Soak => None,
-        }
+    /// Parses a tier name from the command line or from `tests/tiers.txt`.
+    pub(crate) fn parse(word: &str) -> Result<Self, String> {
+        let tier = Self::ALL.into_iter().find(|tier| tier.to_string() == word);
+        tier.ok_or_else(|| format!("there is no test tier `{word}`; there are core, ci, full and soak"))
     }
 }
 
@@ -51,45 +39,46 @@ impl fmt::Display for Tier {
     }
 }
 
-/// A test with the tier and options that the rules give it.
+/// A test, with the line of the innermost module that contains it.
 #[derive(Clone, Debug)]
 pub(super) struct Test<'a> {
     pub(super) suite: &'a Suite,
     pub(super) name: &'a str,
-    pub(super) tier: Tier,
-    options: BTreeSet<&'a str>,
+    pub(super) module: &'a Module,
 }
 
-impl<'a> Test<'a> {
-    pub(super) fn has(&self, flag: &str) -> bool {
-        self.options.contains(flag)
-    }
-
-    /// The values of the test's `KEY=VALUE` options with this key.
-    pub(super) fn values(&self, key: &'static str) -> impl Iterator<Item = &'a str> {
-        self.options.iter().filter_map(move |option| option.strip_prefix(key)?.strip_prefix('='))
-    }
-}
-
-/// The rules of `tests/tiers.txt`.
+/// The lines of `tests/tiers.txt`.
 #[derive(Debug)]
-pub(super) struct Rules(Vec<Rule>);
+pub(super) struct Modules(pub(super) Vec<Module>);
 
-#[derive(Debug)]
-struct Rule {
+#[derive(Clone, Debug)]
+pub(super) struct Module {
     line: usize,
-    suite: String,
-    pattern: String,
+    pub(super) subject: String,
+    pub(super) suite: String,
+    pub(super) path: String,
+    pub(super) tier: Tier,
     options: Vec<String>,
 }
 
-impl Rule {
-    fn applies_to(&self, suite: &Suite, test: &str) -> bool {
-        self.suite == suite.name && matches(&self.pattern, test)
+impl Module {
+    pub(super) fn has(&self, flag: &str) -> bool {
+        self.options.iter().any(|option| option == flag)
+    }
+
+    /// The values of the `KEY=VALUE,VALUE` options with this key.
+    pub(super) fn values(&self, key: &'static str) -> impl Iterator<Item = &str> {
+        let lists = self.options.iter().filter_map(move |option| option.strip_prefix(key)?.strip_prefix('='));
+        lists.flat_map(|list| list.split(','))
+    }
+
+    fn contains(&self, suite: &Suite, test: &str) -> bool {
+        let is_inside = || test.strip_prefix(&self.path).is_some_and(|rest| rest.starts_with("::"));
+        self.suite == suite.name && (self.path == ROOT || is_inside())
     }
 }
 
-impl Rules {
+impl Modules {
     pub(super) fn read() -> Result<Self, String> {
         Self::parse(&shell::read(&shell::root().join(FILE))?)
     }
@@ -98,79 +87,88 @@ impl Rules {
         // A misspelt lock would silently have no effect, so only the locks listed in the file's header are accepted.
         let header = text.lines().skip_while(|line| *line != "# The locks:").take_while(|line| !line.is_empty());
         let locks: Vec<&str> = header.filter_map(|line| line.strip_prefix("#   ")?.split(' ').next()).collect();
-        let mut rules = Vec::new();
+        let (mut modules, mut subject, mut listed) = (Vec::new(), "", BTreeSet::new());
         for (line, text) in (1..).zip(text.lines()) {
+            let error = |reason: String| format!("{FILE}:{line}: {reason}");
             let words: Vec<&str> = text.split('#').next().unwrap_or_default().split_whitespace().collect();
-            let (suite, patterns, options) = match words.as_slice() {
+            let (suite, path, tier, options) = match words.as_slice() {
                 [] => continue,
-                [suite, patterns, options @ ..] if !options.is_empty() => (suite, patterns, options),
-                _ => return Err(format!("{FILE}:{line}: a rule has the form `SUITE PATTERN OPTION...`")),
+                [heading] if heading.starts_with('[') => {
+                    subject = heading.trim_matches(['[', ']']);
+                    continue;
+                }
+                [suite, path, tier, options @ ..] => (*suite, *path, Tier::parse(tier).map_err(error)?, options),
+                _ => return Err(error("a line has the form `SUITE MODULE TIER [OPTION...]`".to_owned())),
             };
             if let Some(option) = options.iter().find(|option| !is_option(option, &locks)) {
-                return Err(format!("{FILE}:{line}: there is no option `{option}`; the top of the file lists them"));
+                return Err(error(format!("there is no option `{option}`; the top of the file lists them")));
             }
-            rules.extend(patterns.split('|').map(|pattern| Rule {
-                line,
-                suite: (*suite).to_owned(),
-                pattern: pattern.to_owned(),
-                options: options.iter().map(|option| (*option).to_owned()).collect(),
-            }));
+            if !listed.insert((suite, path)) {
+                return Err(error(format!("`{suite} {path}` already has a tier")));
+            }
+            let [subject, suite, path] = [subject, suite, path].map(str::to_owned);
+            let options = options.iter().map(ToString::to_string).collect();
+            modules.push(Module { line, subject, suite, path, tier, options });
         }
-        Ok(Self(rules))
+        Ok(Self(modules))
     }
 
-    /// Assigns a tier to every test of these suites. Fails if a test is ignored, or is in several tiers.
+    /// Fails unless a subject has this name.
+    pub(super) fn require_subject(&self, name: &str) -> Result<(), String> {
+        let subjects: BTreeSet<&str> = self.0.iter().map(|module| module.subject.as_str()).collect();
+        if subjects.contains(name) {
+            return Ok(());
+        }
+        Err(format!("there is no subject `{name}`; there are {}", Vec::from_iter(subjects).join(", ")))
+    }
+
+    /// Fails unless the file lists exactly these suites, so that none is left out of every tier.
+    pub(super) fn check_suites(&self, suites: &BTreeSet<String>) -> Result<(), String> {
+        let unknown = self.0.iter().filter(|module| !suites.contains(&module.suite));
+        let unknown = unknown.map(|module| format!("{FILE}:{}: there is no suite `{}`", module.line, module.suite));
+        let unlisted = suites.iter().filter(|suite| self.0.iter().all(|module| module.suite != **suite));
+        fail_on(unknown.chain(unlisted.map(|suite| format!("`{suite}` has no tier; add it to {FILE}"))).collect())
+    }
+
+    /// Finds the module of every test of these suites. Fails if a test has none or is ignored, or if a module has no test.
     pub(super) fn assign<'a>(&'a self, suites: &'a [Suite]) -> Result<Vec<Test<'a>>, String> {
         let (mut tests, mut violations) = (Vec::new(), Vec::new());
         for suite in suites {
             violations.extend(suite.ignored.iter().map(|name| {
                 format!("`{} {name}` is ignored, so no tier runs it; give it a tier in {FILE} instead", suite.name)
             }));
+            let own: Vec<&Module> = self.0.iter().filter(|module| module.suite == suite.name).collect();
             for name in &suite.tests {
-                let rules = self.0.iter().filter(|rule| rule.applies_to(suite, name));
-                let options: BTreeSet<&str> = rules.flat_map(|rule| &rule.options).map(String::as_str).collect();
-                let tiers: BTreeSet<Tier> = options.iter().copied().filter_map(Tier::parse).collect();
-                if tiers.len() > 1 {
-                    let tiers: Vec<String> = tiers.iter().map(Tier::to_string).collect();
-                    violations.push(format!("{FILE} puts `{} {name}` in {}", suite.name, tiers.join(" and ")));
+                match own.iter().filter(|module| module.contains(suite, name)).max_by_key(|module| module.path.len()) {
+                    Some(module) => tests.push(Test { suite, name, module }),
+                    None => violations.push(format!("`{} {name}` has no tier; add its module to {FILE}", suite.name)),
                 }
-                let lowest = if core::contains(suite) { Tier::Default } else { Tier::Extended };
-                tests.push(Test { suite, name, tier: tiers.into_iter().fold(lowest, Tier::max), options });
             }
+            // A renamed module would otherwise change its tier unnoticed.
+            let empty =
+                own.iter().filter(|it| it.path != ROOT && !suite.tests.iter().any(|test| it.contains(suite, test)));
+            violations
+                .extend(empty.map(|it| format!("{FILE}:{}: `{}` has no module `{}`", it.line, it.suite, it.path)));
         }
-        if violations.is_empty() { Ok(tests) } else { Err(violations.join("\n")) }
+        fail_on(violations).map(|()| tests)
     }
+}
 
-    /// Fails if a pattern matches no test, so that a renamed test cannot change its tier unnoticed.
-    pub(super) fn check_patterns(&self, suites: &[Suite]) -> Result<(), String> {
-        let is_used =
-            |rule: &Rule| suites.iter().any(|suite| suite.tests.iter().any(|test| rule.applies_to(suite, test)));
-        let unused = self.0.iter().filter(|rule| !is_used(rule));
-        let unused: Vec<String> = unused
-            .map(|rule| format!("{FILE}:{}: `{}` has no test `{}`", rule.line, rule.suite, rule.pattern))
-            .collect();
-        if unused.is_empty() { Ok(()) } else { Err(unused.join("\n")) }
-    }
+fn fail_on(violations: Vec<String>) -> Result<(), String> {
+    violations.into_iter().reduce(|all, next| all + "\n" + &next).map_or(Ok(()), Err)
 }
 
 fn is_option(word: &str, locks: &[&str]) -> bool {
-    match word.split_once('=') {
-        Some(("serial", name)) => !name.is_empty(),
-        Some(("lock", name)) => locks.contains(&name),
-        Some(("needs", name)) => install::SERVERS.iter().any(|(server, _)| *server == name),
-        Some(("kafka", size)) => ["single", "cluster"].contains(&size),
-        Some(_) => false,
-        None => {
-            ["scales", "remote", "all-seeds", "portable-host", "records"].contains(&word) || Tier::parse(word).is_some()
-        }
-    }
-}
-
-/// Whether `name` matches a pattern in which `*` stands for any text.
-fn matches(pattern: &str, name: &str) -> bool {
-    let Some((prefix, rest)) = pattern.split_once('*') else { return pattern == name };
-    let Some(name) = name.strip_prefix(prefix) else { return false };
-    (0..=name.len()).filter_map(|start| name.get(start..)).any(|tail| matches(rest, tail))
+    let Some((key, values)) = word.split_once('=') else {
+        return ["peers", "serial", "scales", "remote", "portable-host", "records"].contains(&word);
+    };
+    values.split(',').all(|value| match key {
+        "lock" => locks.contains(&value),
+        "needs" => install::SERVERS.iter().any(|(server, _)| *server == value),
+        "kafka" => ["single", "cluster"].contains(&value),
+        "fixture" => !value.is_empty(),
+        _ => false,
+    })
 }
 
 #[cfg(test)]
@@ -178,43 +176,47 @@ mod tests {
     use super::*;
 
     fn suites() -> [Suite; 1] {
-        [Suite::of("tests/cli", &["lint::a", "lint::on_kafka", "plan::on_kafka"])]
+        [Suite::of("it", &["lint::a", "lint::kafka::b", "linter::c"])]
     }
 
     #[test]
-    fn a_test_is_in_the_default_tier_unless_a_rule_names_another() {
-        let text = "# The locks:\n#   jvm  Java\n\ntests/cli *_kafka interop\ntests/cli plan::*|lint::a lock=jvm # why\nruntime * soak";
-        let (rules, suites) = (Rules::parse(text).unwrap(), suites());
-        let tests = rules.assign(&suites).unwrap();
-        let found: Vec<_> = tests.iter().map(|test| (test.tier, test.values("lock").next())).collect();
-        assert_eq!(found, [(Tier::Default, Some("jvm")), (Tier::Interop, None), (Tier::Interop, Some("jvm"))]);
+    fn the_innermost_module_decides() {
+        let text =
+            "# The locks:\n#   jvm  Java\n\n[cli]\nit . core\n[lint]\nit lint::kafka full\nit lint ci lock=jvm # why";
+        let (modules, suites) = (Modules::parse(text).unwrap(), suites());
+        let tests = modules.assign(&suites).unwrap();
+        let found =
+            tests.iter().map(|it| (it.module.subject.as_str(), it.module.tier, it.module.values("lock").next()));
+        let expected = [("lint", Tier::Ci, Some("jvm")), ("lint", Tier::Full, None), ("cli", Tier::Core, None)];
+        assert_eq!(Vec::from_iter(found), expected);
     }
 
     #[test]
-    fn the_default_tier_has_only_the_suites_that_it_builds() {
-        let rules = Rules::parse("runtime b default\nruntime c soak").unwrap();
-        let suites = [Suite::of("runtime", &["a", "b", "c"])];
-        let tiers: Vec<Tier> = rules.assign(&suites).unwrap().iter().map(|test| test.tier).collect();
-        assert_eq!(tiers, [Tier::Extended, Tier::Extended, Tier::Soak]);
-    }
-
-    #[test]
-    fn a_test_in_two_tiers_or_in_none_is_refused() {
+    fn a_test_without_a_tier_and_a_module_without_a_test_are_refused() {
         let mut suites = suites();
         suites[0].ignored.push("lint::a".to_owned());
-        let rules = Rules::parse("tests/cli *_kafka interop\ntests/cli plan::* soak").unwrap();
-        let expected = "`tests/cli lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
-                        tests/tiers.txt puts `tests/cli plan::on_kafka` in interop and soak";
-        assert_eq!(rules.assign(&suites).unwrap_err(), expected);
+        let modules = Modules::parse("it lint ci\nit plan soak\ngone . ci").unwrap();
+        let expected = "`it lint::a` is ignored, so no tier runs it; give it a tier in tests/tiers.txt instead\n\
+                        `it linter::c` has no tier; add its module to tests/tiers.txt\n\
+                        tests/tiers.txt:2: `it` has no module `plan`";
+        assert_eq!(modules.assign(&suites).unwrap_err(), expected);
+        let expected = "tests/tiers.txt:3: there is no suite `gone`\n`new` has no tier; add it to tests/tiers.txt";
+        assert_eq!(modules.check_suites(&["it", "new"].map(str::to_owned).into()).unwrap_err(), expected);
     }
 
     #[test]
-    fn a_pattern_without_a_test_and_an_unknown_option_are_refused() {
-        let unused = Rules::parse("\ntests/cli lint::a|lint::b soak").unwrap().check_patterns(&suites());
-        assert_eq!(unused.unwrap_err(), "tests/tiers.txt:2: `tests/cli` has no test `lint::b`");
-        assert!(Rules::parse("tests/cli * nightly").unwrap_err().contains(":1: there is no option `nightly`"));
-        let misspelt = Rules::parse("# The locks:\n#   cargo  builds\n\ntests/cli * lock=crago");
-        assert!(misspelt.unwrap_err().contains(":4: there is no option `lock=crago`"));
-        assert!(Rules::parse("tests/cli soak").unwrap_err().contains("SUITE PATTERN OPTION"));
+    fn a_malformed_line_is_refused() {
+        for (text, expected) in [
+            ("it . nightly", ":1: there is no test tier `nightly`"),
+            (
+                "# The locks:\n#   cargo  builds\n\nit . ci lock=cargo,crago",
+                ":4: there is no option `lock=cargo,crago`",
+            ),
+            ("it soak", "SUITE MODULE TIER"),
+            ("it a ci\nit a full", ":2: `it a` already has a tier"),
+        ] {
+            let message = Modules::parse(text).unwrap_err();
+            assert!(message.contains(expected), "{message}");
+        }
     }
 }

@@ -31,19 +31,13 @@ const CRATE_VARIABLES: [&str; 7] =
 /// Prefixes of the options that request output for Cargo. It finds unused dependencies by comparing the warnings of all targets.
 const FOR_CARGO: [&str; 4] = ["--emit=", "--error-format=", "--json=", "--force-warn=unused_crate_dependencies"];
 
-/// The first word in the name of a job that writes metadata.
-const CHECK: &str = "lint";
-
-/// The invocations of the compiler for the crates of one checkout.
+/// The invocations of the compiler for the crates of the repository.
 pub(super) struct Units {
-    checkout: PathBuf,
     pub(super) list: Vec<Unit>,
-    /// A `--cfg` that these checks add. They have job names and metadata of their own.
-    cfg: Option<&'static str>,
+    tier: Tier,
 }
 
 /// One invocation of the compiler.
-#[derive(Clone)]
 pub(super) struct Unit {
     /// Whether the crate is a workspace member. The others are generated crates of an example, used by the benchmarks.
     pub(super) is_member: bool,
@@ -53,33 +47,19 @@ pub(super) struct Unit {
 
 impl Units {
     /// Gets the command lines of the selected targets from Cargo, which also builds any missing dependencies.
-    pub(super) fn plan(checkout: &Path, targets: &[&str]) -> Result<Self, String> {
+    pub(super) fn plan(tier: Tier, targets: &[&str]) -> Result<Self, String> {
         let mut cargo = shell::cargo();
         cargo.args(["build", "--workspace", "--quiet"]).args(targets).env(WRAPPER, "1");
-        cargo.current_dir(checkout).env("CARGO_TARGET_DIR", shell::target());
         cargo.env("RUSTC_WRAPPER", shell::this_program()).env("RUSTC_WORKSPACE_WRAPPER", shell::this_program());
         let lines = shell::step_with_output("plan checks", &mut cargo)?;
         let list = lines.lines().map(Unit::parse).collect::<Result<_, _>>()?;
-        let units = Self { checkout: checkout.to_owned(), list, cfg: None };
-        shell::recreate(&units.metadata_directory())?;
-        Ok(units)
-    }
-
-    /// The crate with the root file `root` and the repository's crates that it depends on, with another `--cfg`.
-    pub(super) fn with_cfg(&self, root: &Path, cfg: &'static str) -> Result<Self, String> {
-        let mut list = vec![self.of_root(root)?.clone()];
-        let mut others: Vec<&Unit> = self.list.iter().collect();
-        while let Some(next) = others.iter().position(|other| list.iter().any(|unit| unit.depends_on(other))) {
-            list.push(others.remove(next).clone());
-        }
-        let units = Self { checkout: self.checkout.clone(), list, cfg: Some(cfg) };
-        shell::recreate(&units.metadata_directory())?;
-        Ok(units)
+        shell::recreate(&metadata_directory())?;
+        Ok(Self { list, tier })
     }
 
     /// The unit that compiles the crate with the root file `root`, rather than that crate's tests.
     pub(super) fn of_root(&self, root: &Path) -> Result<&Unit, String> {
-        let builds = |unit: &&Unit| unit.arguments.iter().any(|argument| self.checkout.join(argument) == root);
+        let builds = |unit: &&Unit| unit.arguments.iter().any(|argument| shell::root().join(argument) == root);
         let unit = self.list.iter().filter(|unit| !unit.has("--test")).find(builds);
         unit.ok_or_else(|| format!("cargo did not plan to compile `{}`, so it would not be checked", root.display()))
     }
@@ -88,28 +68,24 @@ impl Units {
     /// Warnings are not denied, so that those are still checked.
     pub(super) fn check(&self, unit: &Unit, compiler: &str) -> Job {
         let mut command = self.command(unit, compiler, &[]);
-        command.arg("--emit=metadata").arg("--out-dir").arg(self.metadata_directory());
-        self.job(CHECK, unit, command)
+        command.arg("--emit=metadata").arg("--out-dir").arg(metadata_directory());
+        self.job("lint", unit, command)
     }
 
-    /// The job that checks the documentation of a unit, and writes it as JSON into `directory`.
-    pub(super) fn rustdoc(&self, unit: &Unit, directory: &Path, omitted: &[&str]) -> Job {
+    /// The job that checks the documentation of a unit.
+    pub(super) fn rustdoc(&self, unit: &Unit, omitted: &[&str]) -> Job {
         let mut command = self.command(unit, "rustdoc", &[&["-C", "-l"], omitted].concat());
-        // The JSON format is unstable, but `rust-toolchain.toml` pins it.
+        // Nothing reads the output, and JSON is written faster than HTML.
         command.args(["-Zunstable-options", "--output-format=json"]).env("RUSTC_BOOTSTRAP", "1");
-        command.args(["--document-private-items", "--document-hidden-items", "--out-dir"]).arg(directory);
+        command.args(["--document-private-items", "--document-hidden-items", "--out-dir"]).arg(metadata_directory());
         // Like `cargo doc`, allow links to private items in a binary, where every item is private.
         command.args(unit.has("bin").then_some("--allow=rustdoc::private-intra-doc-links"));
         self.job("rustdoc", unit, command)
     }
 
     fn job(&self, task: &str, unit: &Unit, command: Command) -> Job {
-        let name = |unit: &Unit, task: &str| match self.cfg {
-            Some(cfg) => format!("{} ({cfg})", unit.job_name(task)),
-            None => unit.job_name(task),
-        };
-        let mut job = Job::new(name(unit, task), Tier::Lint, command, Expected::Silence);
-        job.after.extend(self.list.iter().filter(|other| unit.depends_on(other)).map(|other| name(other, CHECK)));
+        let mut job = Job::new(unit.job_name(task), self.tier, command, Expected::Silence);
+        job.after.extend(self.list.iter().filter(|other| unit.depends_on(other)).map(|other| other.job_name("lint")));
         job.locks.insert(pool::IDLE.to_owned());
         job
     }
@@ -118,10 +94,9 @@ impl Units {
     fn command(&self, unit: &Unit, program: &str, omitted: &[&str]) -> Command {
         let linted: BTreeSet<String> = self.list.iter().filter_map(Unit::metadata_file).collect();
         let mut command = supervisor::command(Priority::Idle, program);
-        command.current_dir(&self.checkout).envs(&unit.variables);
-        let directory = self.metadata_directory();
+        command.envs(&unit.variables);
+        let directory = metadata_directory();
         command.arg("-L").arg(format!("dependency={}", directory.display()));
-        command.args(self.cfg.map(|cfg| format!("--cfg={cfg}")));
         let mut arguments = unit.arguments.iter();
         while let Some(argument) = arguments.next() {
             if argument == "--out-dir" || omitted.contains(&argument.as_str()) {
@@ -134,10 +109,10 @@ impl Units {
         }
         command
     }
+}
 
-    fn metadata_directory(&self) -> PathBuf {
-        shell::target().join(format!("{}-metadata", self.cfg.unwrap_or(CHECK)))
-    }
+fn metadata_directory() -> PathBuf {
+    shell::target().join("lint-metadata")
 }
 
 /// Acts as Cargo's rustc wrapper. For a workspace member, `args` starts with the workspace wrapper, which is xtask too.
@@ -171,7 +146,7 @@ impl Unit {
         Ok(Self { is_member, arguments, variables })
     }
 
-    pub(super) fn crate_name(&self) -> &str {
+    fn crate_name(&self) -> &str {
         &self.variables["CARGO_CRATE_NAME"]
     }
 
@@ -181,7 +156,7 @@ impl Unit {
         format!("{tool} {}{}", root.unwrap_or_default(), if self.has("--test") { " (tests)" } else { "" })
     }
 
-    fn depends_on(&self, other: &Self) -> bool {
+    pub(super) fn depends_on(&self, other: &Self) -> bool {
         let Some(file) = other.metadata_file() else { return false };
         self.arguments.iter().any(|argument| Path::new(argument).with_extension("rmeta").ends_with(&file))
     }

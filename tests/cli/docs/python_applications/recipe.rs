@@ -67,7 +67,7 @@ impl Recipe {
     }
 
     pub(super) fn shell(&self, script: &str) -> Command {
-        let python = env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_PYTHON");
+        let python = env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test` sets TOPOLOGY_TEST_PYTHON");
         let mut path = vec![self.root.join("bin")];
         path.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
         // This environment has uv.

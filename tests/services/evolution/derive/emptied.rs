@@ -19,7 +19,7 @@ const RESTARTS: [(&str, &str); 4] = [
     ("event % 4", "event % 5"),
 ];
 
-fn restarted() -> Version {
+pub(super) fn restarted() -> Version {
     version("services-derive-restarted", &[&EDITS[..], &RESTARTS].concat())
 }
 

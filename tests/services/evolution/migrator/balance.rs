@@ -8,7 +8,7 @@ use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::{Offset, TopicPartitionList};
 use topology_tests::binary::assert_contains;
 use topology_tests::kafka::{Kafka, SharedCluster};
-use topology_tests::{poll, project};
+use topology_tests::{poll, project, released};
 
 use super::cluster;
 use super::rollbacks::{expect_totals, good};
@@ -16,8 +16,8 @@ use super::rollouts::under_traffic;
 use crate::admin::{self, Servers};
 use crate::evolution::Version;
 use crate::fleet::SHORT_SESSION;
+use crate::previous_release;
 use crate::process::Service;
-use crate::watermarks::rolling::release;
 
 const REPARTITION: &str = "till-summed-shops-repartition";
 const CONSUMER_PROTOCOL: [(&str, &str); 1] = [("TOPOLOGY_KAFKA_GROUP_PROTOCOL", "consumer")];
@@ -182,8 +182,11 @@ pub(crate) fn a_task_that_the_group_assigns_is_given_up() {
 }
 
 /// Rolls forward, back and forward again, under both protocols and with static members.
-pub(crate) fn no_task_has_two_owners_beside_release_0_3_0() {
-    let (old, new) = (release::build("0.3.0", "summed"), good().program("summed"));
+pub(crate) fn no_task_has_two_owners_beside_the_previous_release() {
+    if released::is_recording() {
+        return previous_release::record();
+    }
+    let (old, new) = (previous_release::fixture().join("summed"), good().program("summed"));
     for variables in [&SHORT_SESSION[..], &CONSUMER_PROTOCOL, &[("TOPOLOGY_REJOIN_WITHIN", "10s")]] {
         let cluster = cluster();
         good().apply(&cluster);
@@ -191,14 +194,7 @@ pub(crate) fn no_task_has_two_owners_beside_release_0_3_0() {
             let mut instances: Vec<_> = (0..2).map(|number| start(&old, &cluster, number, variables)).collect();
             for program in [&new, &old, &new] {
                 roll(&mut instances, |number| start(program, &cluster, number, variables));
-                if *program == new {
-                    expect_shares(&instances, 2);
-                } else if variables[0].0 != "TOPOLOGY_REJOIN_WITHIN" {
-                    poll::until("the old instances have all the state", 60, || {
-                        let partitions: usize = instances.iter().map(share).sum();
-                        if partitions == 4 { Ok(()) } else { Err(format!("{partitions}")) }
-                    });
-                }
+                expect_shares(&instances, 2);
             }
             instances
         });

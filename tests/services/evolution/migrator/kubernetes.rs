@@ -37,7 +37,7 @@ pub(crate) fn drawn_operations_keep_the_results_exact() {
     let mut site = Site::start(&kafka, releases);
     site.deploy(Release::Released, 2);
     site.expect_healthy();
-    // The upgrade from 0.3.0 comes with an edit or without.
+    // The upgrade from the previous release comes with an edit or without.
     let mut operations = vec![[Rebuild, Edit][rng.usize(..2)]];
     let mut drawn = [Rebuild, Edit, EditWithEvictions, EditWithEvictions, Evict, Evict];
     rng.shuffle(&mut drawn);

@@ -42,6 +42,10 @@ fn version(name: &str, edits: &[(&str, &str)]) -> Version {
     }))
 }
 
+pub(crate) fn versions() -> [Version; 2] {
+    [good(), bad()]
+}
+
 pub(super) fn good() -> Version {
     version("good", &[])
 }

@@ -34,7 +34,7 @@ const AUTHORIZER: [(&str, &str); 3] = [
 ];
 
 /// The old flow, and a flow with another field, which needs no consent.
-fn flows() -> [Version; 2] {
+pub(super) fn flows() -> [Version; 2] {
     let [old, _] = versions();
     let edit = ("values: count_distinct(event),", "rows: count(), values: count_distinct(event),");
     [old, super::version("services-migrator-added", &[edit])]

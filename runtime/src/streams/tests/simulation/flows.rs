@@ -22,7 +22,8 @@ use reference::ReferenceStage;
 
 /// How many flows are simulated with faults, and how many are only compared with the reference.
 const FLOWS: u64 = 25;
-const COMPARED: u64 = 100;
+/// The flows for each seed of the comparison that needs no cluster.
+const COMPARED: u64 = 50;
 
 /// Records that arrive late, in bursts, or after a pause.
 fn input(rng: &World) -> Vec<OwnedRecord> {
@@ -79,10 +80,11 @@ fn agree(flow: &Flow, found: &Passed, expected: &Passed) {
 
 #[test]
 fn stages_equal_their_reference() {
-    with_seeds(COMPARED, |seed| {
-        let rng = World::new(seed);
-        let (flow, input) = (Flow::draw(&rng), input(&rng));
-        agree(&flow, &passed(&flow, &input, EngineStage::new), &passed(&flow, &input, ReferenceStage::new));
+    with_seeds(2, |seed| {
+        for rng in (seed * COMPARED..(seed + 1) * COMPARED).map(World::new) {
+            let (flow, input) = (Flow::draw(&rng), input(&rng));
+            agree(&flow, &passed(&flow, &input, EngineStage::new), &passed(&flow, &input, ReferenceStage::new));
+        }
     });
 }
 

@@ -14,14 +14,14 @@ use super::super::rollbacks::{bad, good};
 use super::super::rollouts::SHOPS;
 use super::traffic::Traffic;
 use crate::admin::{self, Servers};
-use crate::watermarks::rolling::release;
+use crate::previous_release;
 
 const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 const PARTITIONS: i32 = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Release {
-    /// The good flow, built with 0.3.0.
+    /// The good flow, built with the previous release.
     Released,
     Good,
     /// It has more fields, and fails on a sale of 0 cents.
@@ -51,7 +51,7 @@ impl Release {
             let lines = first_processor.lines().filter(|line| !line.starts_with("runtime:"));
             (version.program("summed"), lines.flat_map(|line| [line, "\n"]).collect::<String>())
         });
-        let released = (release::build("0.3.0", "summed"), good.1.clone());
+        let released = (previous_release::fixture().join("summed"), good.1.clone());
         Releases([(Self::Released, released), (Self::Good, good), (Self::Bad, bad)].into())
     }
 }
@@ -123,8 +123,7 @@ impl<'c> Site<'c> {
             let metrics = self.kubelet.get("till-summed", "/metrics");
             let shares: Vec<usize> =
                 metrics.iter().map(|text| text.matches("\ntopology_state_keys{").count()).collect();
-            let is_balanced = self.release == Release::Released
-                || shares == vec![PARTITIONS.unsigned_abs() as usize / self.pods; self.pods];
+            let is_balanced = shares == vec![PARTITIONS.unsigned_abs() as usize / self.pods; self.pods];
             let rows = self.rows();
             let count = |row: &String| row.rsplit(' ').next().and_then(|count| count.parse().ok());
             if is_balanced && rows.len() == SHOPS.len() && rows.iter().all(|row| count(row) >= Some(rounds)) {

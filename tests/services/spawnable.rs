@@ -1,6 +1,5 @@
-//! The futures that applications spawn stay `Send`. The signature of an `async fn` does not show that to `api-guard`.
+//! The futures that applications spawn stay `Send`. The signature of an `async fn` does not show that.
 
-use provision::{Connection, Desired, Parallelism, Plan};
 use runtime::embed::{Config, ServiceHandle};
 use runtime::format::Utf8;
 use runtime::{Context, Producer, ProducerService, Topic};
@@ -19,10 +18,4 @@ const _: fn(ProducerService, Config, &ServiceHandle) = |service, config, handle|
     spawnable(handle.ready());
     spawnable(handle.shutdown());
     spawnable(handle.stopped());
-};
-
-const _: fn(&Connection, &Desired, &Plan, Parallelism) = |connection, desired, plan, parallelism| {
-    spawnable(provision::observe(connection, desired));
-    spawnable(provision::drift(connection, desired));
-    spawnable(provision::apply(connection, plan, parallelism, |_| {}));
 };
