@@ -1,4 +1,4 @@
-//! The CPU time and the wall time of the jobs of a tier, as `tests/times` has them from a cold run.
+//! The CPU time and the wall time of the jobs of a tier, as `tests/times` has them.
 //!
 //! The wall times decide which jobs start first. The CPU times show what a change adds, also on another machine.
 
@@ -13,6 +13,7 @@ pub(super) const DIRECTORY: &str = "tests/times";
 
 /// Jobs that take less than both of these times share one row for each suite.
 const SMALL: Cost = Cost { cpu: Duration::from_secs(1), wall: Duration::from_secs(10) };
+const SHORT: &str = "(short jobs)";
 /// The CPU time that a job must have gained to be reported, besides half of its committed time.
 const NOISE: Duration = Duration::from_secs(5);
 
@@ -46,7 +47,7 @@ impl Times {
 
     pub(super) fn add(&mut self, job: &str, cost: Cost) {
         let is_small = cost.cpu < SMALL.cpu && cost.wall < SMALL.wall;
-        let others = || format!("{} (short jobs)", job.split(' ').next().unwrap_or(job));
+        let others = || format!("{} {SHORT}", job.split(' ').next().unwrap_or(job));
         let row = self.0.entry(if is_small { others() } else { job.to_owned() }).or_default();
         *row = Cost { cpu: row.cpu + cost.cpu, wall: row.wall + cost.wall };
     }
@@ -68,7 +69,9 @@ impl Times {
             let expected = before.0.get(job).map_or_default(|before| before.cpu.mul_f64(slowdown));
             cost.cpu.checked_sub(expected).filter(|gain| *gain > NOISE.mul_f64(slowdown) + expected / 2)
         };
-        self.0.iter().filter_map(|(job, cost)| Some((job.as_str(), gain(job, cost)?))).collect()
+        // A job near the limits moves in and out of the shared row.
+        let own_rows = self.0.iter().filter(|(job, _)| !job.ends_with(SHORT));
+        own_rows.filter_map(|(job, cost)| Some((job.as_str(), gain(job, cost)?))).collect()
     }
 }
 
