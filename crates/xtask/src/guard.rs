@@ -99,7 +99,6 @@ pub(crate) fn check_sources() -> Result<(), String> {
     violations.extend(portability::violations()?);
     violations.extend(features::violation()?);
     violations.extend(test::core::violations()?);
-    violations.extend(test::check_suites().err());
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;

@@ -58,6 +58,7 @@ pub(crate) fn run(tier: Tier, subjects: &[&str], part: Part) -> Result<(), Strin
         return Err(format!("the tier {tier} has no test of {}", subjects.join(" or ")));
     }
     programs::require(tier.into())?;
+    check_suites()?;
     let is_whole = subjects.is_empty() && part == Part::WHOLE;
     let mut report = Report::start(is_whole.then_some(tier))?;
     if tier == Tier::Core {
@@ -90,13 +91,14 @@ fn checks(tier: Tier) -> Result<Vec<Job>, String> {
 
 /// Builds all tests, and checks that each belongs to a tier.
 pub(crate) fn check_tiers() -> Result<(), String> {
+    check_suites()?;
     let modules = Modules::read()?;
     let names = modules.0.iter().map(|module| module.suite.as_str()).collect();
     modules.assign(&Suite::build(&names)?).map(drop)
 }
 
 /// Checks that `tests/tiers.txt` lists the suites of the workspace, without building them.
-pub(crate) fn check_suites() -> Result<(), String> {
+fn check_suites() -> Result<(), String> {
     Modules::read()?.check_suites(&suite::targets(&workspace::packages()?).into_keys().collect())
 }
 

@@ -45,6 +45,7 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
 
 /// Runs the tests of a suite whose names contain one of the filters. Each test gets the environment of its own tier.
 pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
+    super::suite::require(suite)?;
     let is_selected = |test: &Test<'_>| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
     run_suites(&[suite], filters, is_selected)
 }

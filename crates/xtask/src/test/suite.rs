@@ -35,12 +35,6 @@ impl Suite {
     pub(super) fn build(names: &BTreeSet<&str>) -> Result<Vec<Self>, String> {
         let packages = workspace::packages()?;
         let targets = targets(&packages);
-        if let Some(name) = names.iter().find(|name| !targets.contains_key(**name)) {
-            return Err(format!(
-                "there is no suite `{name}`; there are {}",
-                Vec::from_iter(targets.into_keys()).join(", ")
-            ));
-        }
         programs::require(Needs::OpenSsl)?;
         // Cargo applies `--lib` and `--test` to every selected package, so each kind of target has its own command.
         let mut commands: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
@@ -105,6 +99,15 @@ pub(super) struct Target<'a> {
     /// The Cargo command.
     kind: &'static str,
     option: String,
+}
+
+/// Fails unless a suite has this name.
+pub(super) fn require(name: &str) -> Result<(), String> {
+    let names: Vec<String> = targets(&workspace::packages()?).into_keys().collect();
+    if names.iter().any(|known| known == name) {
+        return Ok(());
+    }
+    Err(format!("there is no suite `{name}`; there are {}", names.join(", ")))
 }
 
 /// Every suite of the workspace, by name.
