@@ -146,12 +146,12 @@ impl Helper {
             lines.push_back(line);
         };
         // Wait for the exit and not for EOF, because a daemon that the helper started (Maven, sccache) may keep the
-        // pipes open.
+        // pipes open. The exit has priority, because such a daemon may also keep the channel full.
         let status = loop {
             tokio::select! {
                 biased;
-                Some((stream, line)) = receiver.recv() => keep(stream, line),
                 status = child.wait() => break status.map_err(spawn_error)?,
+                Some((stream, line)) = receiver.recv() => keep(stream, line),
             }
         };
         drop(running);

@@ -429,11 +429,15 @@ async fn a_slow_reader_gets_all_output_of_a_helper_whose_daemon_keeps_the_pipes(
     assert_eq!((count, outcome.lines.last().unwrap().as_str()), (5001, "last"));
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 async fn a_helper_ends_although_its_daemon_never_stops_writing() {
-    let helper = Helper::new("sh", &RunId::new().unwrap()).args(["-c", "yes 'a line of the daemon' & echo last >&2"]);
+    let helper = Helper::new("sh", &RunId::new().unwrap()).args(["-c", "yes 'the daemon' & sleep 1; echo last >&2"]);
     let mut errors = Vec::new();
-    let run = helper.run(|_, line: &str| errors.extend((!line.contains("daemon")).then(|| line.to_owned())));
+    let run = helper.run(|_, line: &str| {
+        // A terminal is slower than the daemon.
+        std::thread::sleep(Duration::from_micros(200));
+        errors.extend((!line.contains("daemon")).then(|| line.to_owned()));
+    });
     tokio::time::timeout(TIMEOUT, run).await.expect("the helper ends").unwrap();
     assert!(errors.contains(&"last".to_owned()), "{errors:?}");
 }
