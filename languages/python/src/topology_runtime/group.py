@@ -83,7 +83,16 @@ class Member:
 
     def close_unjoined(self) -> None:
         """Releases the client after a startup that has not completed."""
-        self._consumer.close()
+        try:
+            self._consumer.close()
+        finally:
+            self._await_replaced_consumers()
+
+    def _await_replaced_consumers(self) -> None:
+        """OpenSSL frees its state when the process exits, and so crashes a client that is still connecting."""
+        deadline = min(self._process.stopping_since, time.monotonic()) + FLUSH_TIMEOUT
+        for thread in self._closing:
+            thread.join(max(0, deadline - time.monotonic()))
 
     def _set_initial_offsets(self, sources: list[TopicPartition]) -> None:
         self._consumer.poll(0)
@@ -124,12 +133,10 @@ class Member:
             self._settle(self._worker.partitions.values(), self._process.stopping_since)
             self._worker.partitions = {}
             self._consumer.close()
-            # OpenSSL frees its state when the process exits, and so crashes a client that is still connecting.
-            for thread in self._closing:
-                thread.join(max(0, self._process.stopping_since + FLUSH_TIMEOUT - time.monotonic()))
         except BaseException as error:
             self._process.fail(error)
         finally:
+            self._await_replaced_consumers()
             self._process.is_closed.set()
 
     def _poll_until_stopped(self) -> None:
