@@ -9,4 +9,3 @@ mod python_applications;
 mod spring_boot;
 mod tables;
 mod topic;
-mod upgrading;
