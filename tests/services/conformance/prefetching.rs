@@ -19,12 +19,13 @@ const PARTITIONS: i32 = 1000;
 const JOBS: usize = 100;
 const JOB_BYTES: usize = 4000;
 const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_rate: 256KiB }] }\n";
-/// The budget, two batches of 20 kB for each partition, and the allocator's overhead.
-const MAX_GROWTH_MEGABYTES: u64 = 200;
+/// The budget, two batches of 20 kB for each partition, and the overhead of the client and the allocator. An embedded
+/// Rust service levels off at about 200 MB.
+const MAX_GROWTH_MEGABYTES: u64 = 240;
 /// Python cannot resize the fetches of a running client, which decompresses 2 MiB of responses at once.
 const MAX_PYTHON_GROWTH_MEGABYTES: u64 = 280;
-/// Each blocked Java handler occupies a thread, and their stacks take 67 MB.
-const MAX_JAVA_GROWTH_MEGABYTES: u64 = MAX_GROWTH_MEGABYTES + 67;
+/// Each blocked Java handler occupies a thread, and their stacks take 67 MB of this.
+const MAX_JAVA_GROWTH_MEGABYTES: u64 = 267;
 
 pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
@@ -67,24 +68,15 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     expect_results(&system, service, &[JOBS; PARTITIONS as usize], job);
 }
 
-pub(super) fn prefetching_for_blocked_partitions_stops_no_other(subject: Subject) {
-    block_partitions(subject, &[], |_| {});
-}
-
-pub(super) fn prefetching_for_blocked_partitions_loses_nothing_in_a_rebalance(subject: Subject) {
+pub(super) fn prefetching_starves_no_partition_and_survives_a_rebalance(subject: Subject) {
     for protocol in ["classic", "consumer"] {
-        let protocol = ("TOPOLOGY_KAFKA_GROUP_PROTOCOL", protocol);
-        block_partitions(subject, &[protocol], |system| {
-            let other = system.start(&[protocol, ("TOPOLOGY_INSTANCE", "1")]);
-            other.wait_for("waiting for release", 1);
-            other.kill();
-        });
+        block_partitions(subject, ("TOPOLOGY_KAFKA_GROUP_PROTOCOL", protocol));
     }
 }
 
-/// Calls `meanwhile` while the handlers of all partitions but one are blocked. One fetch for each blocked partition
-/// exceeds Java's heap, and has more records than one poll returns.
-fn block_partitions(subject: Subject, variables: &[(&str, &str)], meanwhile: impl FnOnce(&System)) {
+/// A second instance joins and is killed while the handlers of all partitions but one are blocked. One fetch for each
+/// blocked partition exceeds Java's heap, and has more records than one poll returns.
+fn block_partitions(subject: Subject, protocol: (&str, &str)) {
     const BLOCKED: i32 = 160;
     const BACKLOG: usize = 2200;
     if subject.language == Language::Python {
@@ -107,11 +99,13 @@ fn block_partitions(subject: Subject, variables: &[(&str, &str)], meanwhile: imp
         writer.flush(TIMEOUT).expect("the records are written");
     };
     (1..=BLOCKED).for_each(write);
-    let service = system.start(&[variables, &[("_JAVA_OPTIONS", "-Xmx128m")]].concat());
+    let service = system.start(&[protocol, ("_JAVA_OPTIONS", "-Xmx128m")]);
     service.wait_for("waiting for release", BLOCKED as usize);
     write(0);
     system.wait_committed(&service, 0, i64::try_from(BACKLOG).expect("the backlog is small"));
-    meanwhile(&system);
+    let other = system.start(&[protocol, ("TOPOLOGY_INSTANCE", "1")]);
+    other.wait_for("waiting for release", 1);
+    other.kill();
 
     system.put("release", "");
     expect_results(&system, service, &[BACKLOG; BLOCKED as usize + 1], job);
