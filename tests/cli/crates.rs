@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use topology_tests::binary::{self, assert_contains};
-use topology_tests::project::edit;
+use topology_tests::project::{RuntimeFeatures, edit, share_dependencies};
 
 use crate::folder::{commit_all, folder, git, write};
 
@@ -13,7 +13,17 @@ const TOPICS: &str = "topology: shop\nversion: 1\ntopics: { notes: { key: string
 const SCHEMAS: &str = "schemas: { order: order.avsc }\n";
 const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}"#;
 const PRODUCER: &str = "producers: { web: { topics: [notes] } }\n";
-const APPLICATION: &str = "[package]\nname = 'app'\nedition = '2024'\n[workspace]\n[dependencies]\n";
+const APPLICATION: &str = "[package]
+name = 'app'
+edition = '2024'
+default-run = 'app'
+[profile.dev]
+debug = false
+[workspace]
+members = ['.', 'services/test-features']
+default-members = ['.', 'services/test-features']
+[dependencies]
+";
 
 /// Generates the project with these keys added to its manifest, and returns the messages.
 fn generate(root: &Path, keys: &str) -> String {
@@ -26,10 +36,10 @@ fn read(root: &Path, path: &str) -> String {
     fs::read_to_string(root.join(path)).expect("the file exists")
 }
 
-/// Runs Cargo with a target directory of its own, and returns its messages.
+/// Runs Cargo with the shared target directory, and returns its messages.
 fn cargo(root: &Path, arguments: &str) -> Result<String, String> {
     let mut command = Command::new("cargo");
-    command.current_dir(root).args(arguments.split(' ')).env("CARGO_TARGET_DIR", root.join("target"));
+    command.current_dir(root).args(arguments.split(' ')).env("CARGO_TARGET_DIR", binary::target());
     let output = command.output().expect("cargo runs");
     let messages = String::from_utf8_lossy(&output.stderr).into_owned();
     if output.status.success() { Ok(messages) } else { Err(messages) }
@@ -120,6 +130,7 @@ mod compiled {
         generate(with_outbox.path(), &PRODUCER.replace("[notes]", "[notes], outbox: sqlite"));
         for (project, omitted) in [(stateful, "outbox"), (with_outbox, "streams")] {
             assert!(!project.path().join("generated/runtime/src").join(omitted).exists());
+            share_dependencies(project.path(), RuntimeFeatures::Own);
             assert_eq!(cargo(project.path(), "check --quiet"), Ok(String::new()));
         }
     }
@@ -135,7 +146,7 @@ mod compiled {
         }
         let application = home.path().join("app");
         write(&application, "Cargo.toml", &manifest);
-        topology_tests::project::lock(&application);
+        share_dependencies(&application, RuntimeFeatures::Own);
         assert_eq!(cargo(&application, "run --quiet"), Ok(String::new()));
     }
 
