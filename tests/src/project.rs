@@ -83,6 +83,8 @@ pub fn once(name: &str, create: impl FnOnce() -> PathBuf) -> PathBuf {
         std::env::var_os("TOPOLOGY_TEST_NO_BUILDS").is_none(),
         "`{name}` is not built; give the module of this test the option `fixture` in tests/tiers.txt"
     );
+    // An interruption must not leave the old record for a half-built directory.
+    fs::write(&record, "").expect("the target directory is writable");
     let folder = create();
     fs::write(record, format!("{run}\n{}", folder.display())).expect("the target directory is writable");
     folder

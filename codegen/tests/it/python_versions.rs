@@ -11,8 +11,31 @@ use crate::corpora::corpus;
 use crate::python::COMPLETE;
 use crate::workspace::{expect_success, repository};
 
+#[derive(Clone, Copy)]
+enum Libraries {
+    Oldest,
+    Newest,
+}
+
 #[test]
-fn the_oldest_and_the_newest_libraries_work_on_every_supported_python() {
+fn the_oldest_and_the_newest_installation_work() {
+    test_with(&[("3.11", Libraries::Oldest), ("3.15", Libraries::Newest)]);
+}
+
+#[cfg(test)]
+mod others {
+    use super::*;
+
+    #[test]
+    fn the_libraries_work_on_every_other_supported_python() {
+        // The oldest `confluent-kafka` has no wheel for a Python after 3.13.
+        test_with(&["3.12", "3.13"].map(|version| (version, Libraries::Oldest)));
+        test_with(&["3.11", "3.12", "3.13", "3.14"].map(|version| (version, Libraries::Newest)));
+    }
+}
+
+/// Runs the tests once for each version of Python and its libraries.
+fn test_with(installations: &[(&str, Libraries)]) {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let package = write_package(folder.path());
     let pyproject = fs::read_to_string(package.join("pyproject.toml")).expect("the file is generated");
@@ -22,15 +45,16 @@ fn the_oldest_and_the_newest_libraries_work_on_every_supported_python() {
     let runtime = repository().join("languages/python");
     let api_tests = repository().join("codegen/tests/projects/python/test_api.py");
     let venv = folder.path().join("venv");
-    for version in ["3.11", "3.12", "3.13", "3.14", "3.15"] {
-        // The oldest `confluent-kafka` has no wheel for a later Python.
-        for pins in (version <= "3.13").then(|| oldest.clone()).into_iter().chain([Vec::new()]) {
-            run(Command::new(interpreter(version)).args(["-m", "venv", "--clear"]).arg(&venv));
-            let install = ["install", "--no-compile", "--only-binary=:all:", "pytest", "fastavro", "grpcio-tools"];
-            run(Command::new(venv.join("bin/pip")).args(install).args([&runtime, &package]).args(pins));
-            for tests in [&runtime, &api_tests] {
-                run(Command::new(venv.join("bin/pytest")).args(["-p", "no:cacheprovider"]).arg(tests));
-            }
+    for (version, libraries) in installations {
+        let pins = match libraries {
+            Libraries::Oldest => oldest.as_slice(),
+            Libraries::Newest => &[],
+        };
+        run(Command::new(interpreter(version)).args(["-m", "venv", "--clear"]).arg(&venv));
+        let install = ["install", "--no-compile", "--only-binary=:all:", "pytest", "fastavro", "grpcio-tools"];
+        run(Command::new(venv.join("bin/pip")).args(install).args([&runtime, &package]).args(pins));
+        for tests in [&runtime, &api_tests] {
+            run(Command::new(venv.join("bin/pytest")).args(["-p", "no:cacheprovider"]).arg(tests));
         }
     }
 }

@@ -59,6 +59,8 @@ pub(crate) fn run(tier: Tier, subjects: &[&str], part: Part) -> Result<(), Strin
     }
     programs::require(tier.into())?;
     check_suites()?;
+    // Taken before the build, so that an edit during the run makes the results outdated.
+    let sources = sources::fingerprint()?;
     let is_whole = subjects.is_empty() && part == Part::WHOLE;
     let mut report = Report::start(is_whole.then_some(tier))?;
     if tier == Tier::Core {
@@ -67,6 +69,9 @@ pub(crate) fn run(tier: Tier, subjects: &[&str], part: Part) -> Result<(), Strin
     }
     let is_demo_build = tier == Tier::Core && core::shares_demo_build();
     let suites = report.build(|| if is_demo_build { core::build() } else { Suite::build(&names) })?;
+    if let Some(name) = names.iter().find(|name| suites.iter().all(|suite| suite.name != **name)) {
+        return Err(format!("the tier {tier} does not build the suite `{name}`; add it to `SUITES` in test/core.rs"));
+    }
     let mut tests = modules.assign(&suites)?;
     tests.retain(|test| is_selected(test.module));
     let mut jobs = plan::jobs(&tests, tier, part)?;
@@ -74,7 +79,6 @@ pub(crate) fn run(tier: Tier, subjects: &[&str], part: Part) -> Result<(), Strin
         jobs.extend(checks(tier)?);
     }
     let file = job::log_directory().join(format!("passed-{tier}.txt"));
-    let sources = sources::fingerprint()?;
     let progress = (tier >= Tier::Full).then(|| Progress::resume(file, sources, &mut jobs));
     run_jobs(jobs, report, progress)
 }

@@ -13,7 +13,6 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use topology_tests::deployed::Process;
-use topology_tests::mariadb::MariaDb;
 use topology_tests::poll;
 use topology_tests::postgres::Postgres;
 
@@ -49,18 +48,25 @@ fn copies_and_totals_stay_equal_to_postgresql() {
         .follow_the_guide(&rotation, "ALTER legacy DROP NOT NULL");
 }
 
-#[test]
-fn copies_and_totals_stay_equal_to_mariadb() {
-    let mariadb = MariaDb::start(PASSWORD);
-    let deployment = Deployment::new("cdc", &mariadb.port().to_string());
-    deployment.edit("postgresql", "mariadb");
-    deployment.edit("      database.dbname: postgres\n", "");
-    deployment.edit("/postgres\"", "/shop\"");
-    deployment.edit("table: shop.", "table: ");
-    let query = |statements: &str| mariadb.query(statements);
-    let rotation = format!("ALTER USER cdc IDENTIFIED BY '{NEW_PASSWORD}'; KILL USER cdc");
-    Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final"))
-        .follow_the_guide(&rotation, "MODIFY legacy int");
+#[cfg(test)]
+mod mariadb {
+    use topology_tests::mariadb::MariaDb;
+
+    use super::*;
+
+    #[test]
+    fn copies_and_totals_stay_equal_to_mariadb() {
+        let mariadb = MariaDb::start(PASSWORD);
+        let deployment = Deployment::new("cdc", &mariadb.port().to_string());
+        deployment.edit("postgresql", "mariadb");
+        deployment.edit("      database.dbname: postgres\n", "");
+        deployment.edit("/postgres\"", "/shop\"");
+        deployment.edit("table: shop.", "table: ");
+        let query = |statements: &str| mariadb.query(statements);
+        let rotation = format!("ALTER USER cdc IDENTIFIED BY '{NEW_PASSWORD}'; KILL USER cdc");
+        Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final"))
+            .follow_the_guide(&rotation, "MODIFY legacy int");
+    }
 }
 
 impl<'d> Scenario<'d> {

@@ -65,7 +65,7 @@ impl Drop for MySql {
 }
 
 pub(super) fn program(name: &str) -> Command {
-    let home = PathBuf::from(std::env::var_os("TOPOLOGY_TEST_MYSQL").expect("the tier `soak` installs MySQL"));
+    let home = PathBuf::from(std::env::var_os("TOPOLOGY_TEST_MYSQL").expect("the option `needs=mysql` installs MySQL"));
     let mut command = Command::new(home.join("bin").join(name));
     command.arg("--no-defaults").stdin(Stdio::null());
     command

@@ -28,7 +28,8 @@ pub(crate) enum Needs {
 
 impl Needs {
     pub(super) fn of(module: &Module) -> Self {
-        if module.tier == Tier::Ci && !module.has("peers") { Self::OpenSsl } else { module.tier.into() }
+        let has_no_peers = module.has("no-peers") || module.tier == Tier::Ci && !module.has("peers");
+        if has_no_peers { Self::OpenSsl } else { module.tier.into() }
     }
 
     /// The arguments of `cargo xtask install`.

@@ -54,6 +54,8 @@ pub(crate) fn only(suite: &str, filters: &[&str]) -> Result<(), String> {
 fn run_suites(names: &[&str], filters: &[&str], is_selected: impl Fn(&Test<'_>) -> bool) -> Result<(), String> {
     let modules = Modules::read()?;
     compiler::enable_incremental()?;
+    // The first call fixes the value, which must describe the sources of the build.
+    super::sources::fingerprint()?;
     let report = Report::start(None)?;
     let suites = Suite::build(&BTreeSet::from_iter(names.iter().copied()))?;
     let mut tests = modules.assign(&suites)?;

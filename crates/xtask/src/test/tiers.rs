@@ -160,7 +160,7 @@ fn fail_on(violations: Vec<String>) -> Result<(), String> {
 
 fn is_option(word: &str, locks: &[&str]) -> bool {
     let Some((key, values)) = word.split_once('=') else {
-        return ["peers", "serial", "scales", "remote", "portable-host", "records"].contains(&word);
+        return ["peers", "no-peers", "serial", "scales", "remote", "portable-host", "records"].contains(&word);
     };
     values.split(',').all(|value| match key {
         "lock" => locks.contains(&value),
