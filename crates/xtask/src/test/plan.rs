@@ -13,9 +13,6 @@ use super::{pool, sources};
 use crate::shell;
 use crate::supervisor::{self, Priority};
 
-/// The lock held by tests that run Cargo.
-pub(super) const CARGO: &str = "cargo";
-
 /// The variable that makes a test fail instead of building a fixture beside tests with deadlines.
 pub(super) const NO_BUILDS: &str = "TOPOLOGY_TEST_NO_BUILDS";
 
@@ -148,7 +145,7 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     }
     // Without `INSTA_WORKSPACE_ROOT`, insta would run Cargo to find the snapshots.
     command.current_dir(shell::root().join(&suite.directory)).env("INSTA_WORKSPACE_ROOT", shell::root());
-    command.envs((!locks.contains(CARGO)).then_some((NO_BUILDS, "1")));
+    command.envs((!module.runs_cargo()).then_some((NO_BUILDS, "1")));
     command.envs((variant == Variant::PortableHost).then_some(("TOPOLOGY_TEST_PORTABLE_HOST", "1")));
     let name = format!("{}{}", suite.name, variant.suffix());
     Job { locks, ..Job::new(format!("{name} {group}"), tier, command, Expected::Tests { suite: name, names }) }

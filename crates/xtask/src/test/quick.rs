@@ -36,9 +36,7 @@ pub(crate) fn run(only: Option<&str>) -> Result<(), String> {
     let is_quick = |test: &Test<'_>| {
         let prefixes = snapshots.iter().find(|(_, suite, _)| *suite == test.suite.name).map(|(.., prefixes)| prefixes);
         let is_selected = prefixes.is_none_or(|prefixes| prefixes.iter().any(|prefix| test.name.starts_with(prefix)));
-        is_selected
-            && Needs::of(test.module) <= Needs::OpenSsl
-            && test.module.values("lock").all(|lock| lock != plan::CARGO)
+        is_selected && Needs::of(test.module) <= Needs::OpenSsl && !test.module.runs_cargo()
     };
     run_suites(&names, &[], is_quick)
 }

@@ -72,6 +72,10 @@ impl Module {
         lists.flat_map(|list| list.split(','))
     }
 
+    pub(super) fn runs_cargo(&self) -> bool {
+        self.values("lock").any(|lock| lock.starts_with("cargo"))
+    }
+
     fn contains(&self, suite: &Suite, test: &str) -> bool {
         let is_inside = || test.strip_prefix(&self.path).is_some_and(|rest| rest.starts_with("::"));
         self.suite == suite.name && (self.path == ROOT || is_inside())
