@@ -69,7 +69,7 @@ fn run_task(args: &[&str]) -> Result<(), String> {
         ["test", "packages", tier] => {
             Tier::parse(tier).map(|tier| println!("{}", test::programs::missing_packages(tier.into()).join(" ")))
         }
-        ["test", "quick" | "only" | "build" | "packages", ..] => Err(USAGE.to_owned()),
+        ["test", "quick" | "only" | "build" | "packages" | "--help" | "-h", ..] => Err(USAGE.to_owned()),
         ["test"] => test::run(Tier::Core, &[], test::Part::WHOLE),
         ["test", tier, "--part", part] => test::run(Tier::parse(tier)?, &[], part.parse()?),
         ["test", tier, subjects @ ..] => test::run(Tier::parse(tier)?, subjects, test::Part::WHOLE),
