@@ -22,18 +22,6 @@ fn the_oldest_and_the_newest_installation_work() {
     test_with(&[("3.11", Libraries::Oldest), ("3.15", Libraries::Newest)]);
 }
 
-#[cfg(test)]
-mod others {
-    use super::*;
-
-    #[test]
-    fn the_libraries_work_on_every_other_supported_python() {
-        // The oldest `confluent-kafka` has no wheel for a Python after 3.13.
-        test_with(&["3.12", "3.13"].map(|version| (version, Libraries::Oldest)));
-        test_with(&["3.11", "3.12", "3.13", "3.14"].map(|version| (version, Libraries::Newest)));
-    }
-}
-
 /// Runs the tests once for each version of Python and its libraries.
 fn test_with(installations: &[(&str, Libraries)]) {
     let folder = tempfile::tempdir().expect("a temporary directory");
@@ -89,4 +77,16 @@ fn interpreter(version: &str) -> PathBuf {
 #[track_caller]
 fn run(command: &mut Command) {
     expect_success(&command.output().expect("the program starts"));
+}
+
+#[cfg(test)]
+mod others {
+    use super::*;
+
+    #[test]
+    fn the_libraries_work_on_every_other_supported_python() {
+        // The oldest `confluent-kafka` has no wheel for a Python after 3.13.
+        test_with(&["3.12", "3.13"].map(|version| (version, Libraries::Oldest)));
+        test_with(&["3.11", "3.12", "3.13", "3.14"].map(|version| (version, Libraries::Newest)));
+    }
 }

@@ -48,27 +48,6 @@ fn copies_and_totals_stay_equal_to_postgresql() {
         .follow_the_guide(&rotation, "ALTER legacy DROP NOT NULL");
 }
 
-#[cfg(test)]
-mod mariadb {
-    use topology_tests::mariadb::MariaDb;
-
-    use super::*;
-
-    #[test]
-    fn copies_and_totals_stay_equal_to_mariadb() {
-        let mariadb = MariaDb::start(PASSWORD);
-        let deployment = Deployment::new("cdc", &mariadb.port().to_string());
-        deployment.edit("postgresql", "mariadb");
-        deployment.edit("      database.dbname: postgres\n", "");
-        deployment.edit("/postgres\"", "/shop\"");
-        deployment.edit("table: shop.", "table: ");
-        let query = |statements: &str| mariadb.query(statements);
-        let rotation = format!("ALTER USER cdc IDENTIFIED BY '{NEW_PASSWORD}'; KILL USER cdc");
-        Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final"))
-            .follow_the_guide(&rotation, "MODIFY legacy int");
-    }
-}
-
 impl<'d> Scenario<'d> {
     fn start(mut deployment: Deployment, query: Query<'d>, script: &str, plugin: (&str, &str)) -> Self {
         query(&fs::read_to_string(deployment.folder.join(script)).expect("the fixture has the script"));
@@ -171,5 +150,26 @@ impl<'d> Scenario<'d> {
         let missing: Vec<_> = expected.difference(&actual).take(3).collect();
         let extra: Vec<_> = actual.difference(&expected).take(3).collect();
         Err(format!("{}\n`{table}` lacks {missing:?}\nand has {extra:?}", self.deployment.log()))
+    }
+}
+
+#[cfg(test)]
+mod mariadb {
+    use topology_tests::mariadb::MariaDb;
+
+    use super::*;
+
+    #[test]
+    fn copies_and_totals_stay_equal_to_mariadb() {
+        let mariadb = MariaDb::start(PASSWORD);
+        let deployment = Deployment::new("cdc", &mariadb.port().to_string());
+        deployment.edit("postgresql", "mariadb");
+        deployment.edit("      database.dbname: postgres\n", "");
+        deployment.edit("/postgres\"", "/shop\"");
+        deployment.edit("table: shop.", "table: ");
+        let query = |statements: &str| mariadb.query(statements);
+        let rotation = format!("ALTER USER cdc IDENTIFIED BY '{NEW_PASSWORD}'; KILL USER cdc");
+        Scenario::start(deployment, &query, "mariadb.sql", ("mariadb", "3.5.0.Final"))
+            .follow_the_guide(&rotation, "MODIFY legacy int");
     }
 }
