@@ -19,13 +19,12 @@ const PARTITIONS: i32 = 1000;
 const JOBS: usize = 100;
 const JOB_BYTES: usize = 4000;
 const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_rate: 256KiB }] }\n";
-/// The budget, two batches of 20 kB for each partition, and the overhead of the client and the allocator. An embedded
-/// Rust service levels off at about 200 MB.
-const MAX_GROWTH_MEGABYTES: u64 = 240;
+/// The budget, two batches of 20 kB for each partition, and the allocator's overhead.
+const MAX_GROWTH_MEGABYTES: u64 = 200;
 /// Python cannot resize the fetches of a running client, which decompresses 2 MiB of responses at once.
 const MAX_PYTHON_GROWTH_MEGABYTES: u64 = 280;
-/// Each blocked Java handler occupies a thread, and their stacks take 67 MB of this.
-const MAX_JAVA_GROWTH_MEGABYTES: u64 = 267;
+/// Each blocked Java handler occupies a thread, and their stacks take 67 MB.
+const MAX_JAVA_GROWTH_MEGABYTES: u64 = MAX_GROWTH_MEGABYTES + 67;
 
 pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     let builder = Cluster::builder().brokers(3).config("group.initial.rebalance.delay.ms", "0");
