@@ -29,6 +29,8 @@ const TICK: Duration = Duration::from_millis(10);
 /// The scheduling priority of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {
+    /// For tests that run Cargo. They run one after another, and would otherwise remain when all others have ended.
+    High,
     Normal,
     /// Only the CPU time that other jobs leave unused. For jobs without a deadline.
     Idle,
@@ -38,8 +40,9 @@ pub(crate) enum Priority {
 /// stderr, and the supervisor prints the CPU seconds on stdout.
 pub(crate) fn command(priority: Priority, program: impl AsRef<OsStr>) -> Command {
     let niceness = match priority {
-        Priority::Normal => "0",
-        Priority::Idle => "15",
+        Priority::High => "0",
+        Priority::Normal => "5",
+        Priority::Idle => "19",
     };
     let mut command = shell::command(shell::this_program());
     command.args(["supervise", "nice", "-n", niceness]).arg(program);

@@ -135,7 +135,8 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
     let names: Vec<String> = tests.iter().map(|test| test.name.to_owned()).collect();
     let mut locks: BTreeSet<String> = module.values("lock").map(str::to_owned).collect();
     locks.extend(suite.has_unit_tests.then(|| pool::CPU.to_owned()));
-    let mut command = supervisor::command(Priority::Normal, &suite.executable);
+    let priority = if module.runs_cargo() { Priority::High } else { Priority::Normal };
+    let mut command = supervisor::command(priority, &suite.executable);
     command.args(["--exact", "--test-threads", "1", "--color", "never"]);
     // `libtest-mimic` accepts only one name filter but any number of `--skip` options, so skip all other tests.
     if let [name] = names.as_slice() {
