@@ -160,9 +160,7 @@ pub(crate) fn report(
         return Err(Failure::environment(format!("the dependencies of other manifests were not updated: {why}"))
             .help(format!("check the Write ACL on topic {CLAIMS_TOPIC}, and run the command again")));
     }
-    let status = outcome(&report, terminal).map_err(|failure| {
-        if plan.is_partial() { failure.help("fix the errors above and run the same command again") } else { failure }
-    })?;
+    let status = outcome(&report, terminal)?;
     if let Some(steps) = left_out_steps(plan) {
         plan.problems.iter().for_each(|problem| terminal.report(&format!("problem: {}", problem.what)));
         let left_out = counted(steps.len(), "step");
@@ -277,7 +275,7 @@ pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus,
         return Ok(ExitStatus::Clean);
     }
     Err(Failure::environment(format!("only {} of {} steps completed", report.done(), report.steps.len()))
-        .help("fix the errors above and run `topology apply` again to complete the remaining steps"))
+        .help("fix the errors above and run the same command again to complete the remaining steps"))
 }
 
 fn again(invocation: &Invocation) -> String {

@@ -1,11 +1,14 @@
-//! A sink with `table` gets a snapshot for a new field, and the rows that stay in its table are named.
+//! A sink with `table` gets a snapshot for a new field, and the rows that stay in its table are named. `destroy` deletes
+//! it together with its running source.
 
 use std::fs;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use broker::Cluster;
 use rdkafka::ClientConfig;
 use rdkafka::admin::{AdminClient, AdminOptions};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Map, Value, json};
 use topology_tests::admin::block_on;
 use topology_tests::mock_server::{MockServer, Request, Response};
@@ -38,6 +41,7 @@ fn respond(connectors: &mut Map<String, Value>, request: &Request) -> Option<Val
             connectors.insert(name.into(), json!({ "info": info, "status": { "connector": { "state": "PAUSED" } } }));
             Some(info)
         }
+        ["DELETE ", "connectors", name] => connectors.remove(name),
         [.., "config"] => Some(json!([])),
         _ => Some(json!({ "configs": [], "offsets": [] })),
     }
@@ -51,25 +55,53 @@ fn write_schema(project: &Project, name: &str, columns: &[&str]) {
     fs::write(project.path(&format!("schemas/db/{name}.json")), schema.to_string()).expect("the file is writable");
 }
 
-#[test]
-fn stale_rows_are_named_and_a_failed_sink_blocks_only_its_own_snapshot() {
-    let cluster = Cluster::builder().brokers(1).start().unwrap();
-    let servers = cluster.bootstrap_servers();
-    let registry = Registry::start(&servers);
-    let connectors = Arc::new(Mutex::new(Map::new()));
-    let listed = Arc::clone(&connectors);
+/// A project that declares [`CONNECTORS`], on a worker that has `connectors` and refuses to update the sink.
+fn project(servers: &str, connectors: Arc<Mutex<Map<String, Value>>>) -> (Project, Registry) {
+    let registry = Registry::start(servers);
     let worker = MockServer::start(move |request| {
         if request.route() == "PUT /connectors/copy/config" {
             return Some(Response::new(400, "{}"));
         }
-        let body = respond(&mut connectors.lock().unwrap(), request);
+        let body = respond(&mut connectors.lock().expect("no handler panics"), request);
         Some(body.map_or_else(|| Response::new(404, "{}"), |body| Response::new(200, body.to_string())))
     });
     let environment = format!("registry: {{ url: '{}' }}, connect: {{ url: '{}' }}", registry.url, worker.url);
-    let project = Project::new("sinks", &servers, &environment);
+    let project = Project::new("sinks", servers, &environment);
     write_schema(&project, "s.a.key", &["id"]);
     write_schema(&project, "s.a", &["id"]);
     project.declare(CONNECTORS);
+    (project, registry)
+}
+
+#[test]
+fn a_later_row_stops_the_deletion_of_its_topic_and_a_later_heartbeat_does_not() {
+    let cluster = Cluster::builder().brokers(1).start().unwrap();
+    let servers = cluster.bootstrap_servers();
+    let producer: BaseProducer = ClientConfig::new().set("bootstrap.servers", &servers).create().unwrap();
+    let write = |topic| {
+        producer.send(BaseRecord::to(topic).key("key").payload("value")).unwrap();
+        producer.flush(Duration::from_mins(1)).unwrap();
+    };
+    let (project, _registry) = project(&servers, Arc::default());
+    project.expect("apply --yes", 3, &["the source is paused", "run the same command again"]);
+    let topics = ["db.s.a", "db.cdc-heartbeats.db"];
+    topics.into_iter().for_each(write);
+    let plan = format!("plan --destroy --accept-loss {} --output plan.json", topics.join(","));
+    project.expect(&plan, 0, &[]);
+    write(topics[0]);
+    project.expect("apply plan.json", 1, &["db.s.a", "the plan counted 1"]);
+
+    project.expect(&plan, 0, &[]);
+    write(topics[1]);
+    project.expect("apply plan.json", 0, &["Applied topic/db.cdc-heartbeats.db/delete"]);
+}
+
+#[test]
+fn stale_rows_are_named_and_a_failed_sink_blocks_only_its_own_snapshot() {
+    let cluster = Cluster::builder().brokers(1).start().unwrap();
+    let servers = cluster.bootstrap_servers();
+    let listed = Arc::default();
+    let (project, _registry) = project(&servers, Arc::clone(&listed));
     assert!(!project.expect("plan", 0, &["empty `r.a` first"]).contains("has existed before"));
     let attempted = "the source is paused";
     project.expect("apply --yes", 3, &[attempted]);

@@ -56,7 +56,6 @@ impl MigrationResources<'_> {
         let run = Some((invocation(request.topology, Purpose::Apply), PlanInputs::Compare(request, desired)));
         let work = PlannedRun { plan, connection: self.connection, run };
         let report = interrupt::block_on(execution::execute(&work, Parallelism::default(), self.terminal))?;
-        let outcome = execution::outcome(&report, self.terminal);
-        outcome.map(drop).map_err(|failure| failure.help("fix the errors above and run the same command again"))
+        execution::outcome(&report, self.terminal).map(drop)
     }
 }

@@ -89,7 +89,8 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
             records = seen.records;
         }
         plan.unreviewed(step, &assessor.stake(step)?, records).or_else(|| {
-            let reviewed = plan.stake(step).filter(|stake| stake.measured.is_some())?;
+            let reviewed =
+                plan.stake(step).filter(|stake| stake.measured.is_some() && !plan.deletes_heartbeats(step))?;
             let Some(measured) = measured.get(&step.id) else { return Some("its offsets cannot be read".to_owned()) };
             reviewed.growth(measured).or_else(|| reviewed.ageing(aged.get(&step.id)?))
         })

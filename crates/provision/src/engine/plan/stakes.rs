@@ -179,11 +179,21 @@ impl Plan {
         self.stakes.iter().flatten().find(|stake| stake.step == step.id)
     }
 
+    /// Whether a step deletes the heartbeat topic of a source that this plan deletes. Heartbeats arrive until then, and
+    /// are no loss.
+    pub(crate) fn deletes_heartbeats(&self, step: &Step) -> bool {
+        let Change::DeleteTopic(change) = &step.change else { return false };
+        self.steps.iter().any(|other| {
+            matches!(&other.change, Change::SetConnector(source) if source.abandoned_heartbeats().as_ref() == Some(&change.topic))
+        })
+    }
+
     /// Describes a risk in a new assessment of a step that this plan did not show. `records` is the current size of a
     /// topic to delete.
     pub(crate) fn unreviewed(&self, step: &Step, now: &Stake, records: u64) -> Option<String> {
         if let Change::DeleteTopic(change) = &step.change
             && records > change.records
+            && !self.deletes_heartbeats(step)
         {
             let count = if records == 1 { "1 record".to_owned() } else { format!("about {records} records") };
             return Some(format!("it has {count}, and the plan counted {}", change.records));

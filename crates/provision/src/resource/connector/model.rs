@@ -262,6 +262,12 @@ impl SetConnector {
         self.after.is_none()
     }
 
+    /// The heartbeat topic of a Debezium source that is deleted.
+    pub(crate) fn abandoned_heartbeats(&self) -> Option<String> {
+        let source = self.before.as_ref().filter(|_| self.destroys())?;
+        Some(format!("{}.{}", source.setting("topic.heartbeat.prefix")?, source.setting("topic.prefix")?))
+    }
+
     /// Whether its configuration stays, and only what has failed is restarted.
     pub fn restarts(&self) -> bool {
         self.before == self.after
