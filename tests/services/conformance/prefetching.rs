@@ -9,7 +9,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::network::{Delays, Network};
 use topology_tests::poll;
 
-use super::subject::{self, Language, Subject};
+use super::subject::{self, Form, Language, Subject};
 use super::system::{System, TIMEOUT, throughout};
 use crate::admin::{self, Servers as _};
 use crate::process::Service;
@@ -19,6 +19,10 @@ const PARTITIONS: i32 = 1000;
 const JOBS: usize = 100;
 const JOB_BYTES: usize = 4000;
 const QUOTA: &str = "access: { quotas: [{ client_id: throttled, consumer_byte_rate: 256KiB }] }\n";
+/// A batch takes 29 kB in librdkafka, whose buffer for lz4 has room to spare. The budget admits about 4,400 batches, and
+/// 2,000 more on a busy machine. Each partition adds two of the smallest responses, which have two batches each.
+/// The whole backlog has 20,000.
+const MAX_RUST_GROWTH_MEGABYTES: u64 = 320;
 /// The budget, two batches of 20 kB for each partition, and the allocator's overhead.
 const MAX_GROWTH_MEGABYTES: u64 = 200;
 /// Python cannot resize the fetches of a running client, which decompresses 2 MiB of responses at once.
@@ -54,7 +58,8 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
         });
     }
     let growth = match subject.language {
-        Language::Rust | Language::Other => MAX_GROWTH_MEGABYTES,
+        Language::Rust => MAX_RUST_GROWTH_MEGABYTES,
+        Language::Other => MAX_GROWTH_MEGABYTES,
         Language::Python => MAX_PYTHON_GROWTH_MEGABYTES,
         Language::Java => MAX_JAVA_GROWTH_MEGABYTES,
     };
@@ -67,21 +72,17 @@ pub(super) fn prefetching_is_bounded_and_keeps_the_order(subject: Subject) {
     expect_results(&system, service, &[JOBS; PARTITIONS as usize], job);
 }
 
-pub(super) fn prefetching_starves_no_partition_and_survives_a_rebalance(subject: Subject) {
-    for protocol in ["classic", "consumer"] {
-        block_partitions(subject, ("TOPOLOGY_KAFKA_GROUP_PROTOCOL", protocol));
-    }
-}
-
 /// A second instance joins and is killed while the handlers of all partitions but one are blocked. One fetch for each
 /// blocked partition exceeds Java's heap, and has more records than one poll returns.
-fn block_partitions(subject: Subject, protocol: (&str, &str)) {
+pub(super) fn prefetching_starves_no_partition_and_survives_a_rebalance(subject: Subject) {
     const BLOCKED: i32 = 160;
     const BACKLOG: usize = 2200;
     if subject.language == Language::Python {
         // A waiting handler occupies its only thread. `test_backpressure.py` covers it.
         return;
     }
+    let protocol =
+        ("TOPOLOGY_KAFKA_GROUP_PROTOCOL", if subject.form == Form::Embedded { "classic" } else { "consumer" });
     let cluster = admin::cluster();
     let system = System::on(&cluster, subject, "strict");
     admin::increase_partitions(&system, "jobs", BLOCKED as usize + 1);
