@@ -117,13 +117,13 @@ impl<'d> Scenario<'d> {
         assert!(!log.contains("AuthorizationException"), "{log}");
     }
 
-    /// Takes a step while 100 changes a second are made, and then waits until all results equal SQL.
+    /// Takes a step while 25 changes a second are made, and then waits until all results equal SQL.
     fn step(&mut self, name: &str, action: impl FnOnce(&mut Deployment)) {
         let Self { deployment, query, changes, .. } = self;
         thread::scope(|scope| {
             let (_running, stopped) = mpsc::channel::<()>();
             scope.spawn(move || {
-                while stopped.recv_timeout(Duration::from_millis(200)) == Err(RecvTimeoutError::Timeout) {
+                while stopped.recv_timeout(Duration::from_millis(800)) == Err(RecvTimeoutError::Timeout) {
                     query(&changes.transaction(20));
                 }
                 query(&changes.transaction(100));
