@@ -90,15 +90,30 @@ impl Teashop {
 }
 
 #[test]
-fn each_edit_takes_one_up_and_gives_the_results_of_the_edited_flow() {
+fn each_edit_of_the_first_half_takes_one_up_and_gives_the_results_of_the_edited_flow() {
+    deploy(0..14);
+}
+
+#[test]
+fn each_edit_of_the_second_half_takes_one_up_and_gives_the_results_of_the_edited_flow() {
+    deploy(14..28);
+}
+
+/// Starts a shop that has all earlier edits, and deploys these one by one. Each check reads all orders so far, so one run
+/// for all edits would cost more.
+fn deploy(deployed: Range<usize>) {
     let folder = project::fixture("teashop", "teashop");
+    let edits = edits::read(&folder);
+    assert_eq!(edits.len(), 28);
+    for edit in &edits[..deployed.start] {
+        edit.apply(&folder);
+    }
     let mut up = Up::start(&folder, &[]);
     up.wait_for("Services ready", 0, 900);
     let state = operate::local::state(&launch::folder::Project::new(&folder)).ok().flatten().expect("`up` is running");
     let mut shop = Teashop::open(folder, &state.endpoints["bootstrap_servers"]);
     shop.check("the start", 0..0, &|| up.text());
-    let edits = edits::read(&shop.folder);
-    for edit in &edits {
+    for edit in &edits[deployed] {
         let started = Instant::now();
         let seen = up.lines().len();
         edit.apply(&shop.folder);
@@ -107,6 +122,5 @@ fn each_edit_takes_one_up_and_gives_the_results_of_the_edited_flow() {
         outcome.expect_code(0);
         shop.check(&edit.name, 0..0, &|| up.lines()[seen..].join("\n"));
     }
-    assert_eq!(edits.len(), 28);
     up.stop();
 }
