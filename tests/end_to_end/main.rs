@@ -119,8 +119,8 @@ const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
     handlers { handlers::exactly_once_concurrent_and_batch_handlers_keep_their_guarantees }
     storefront { storefront::an_application_produces_through_a_generated_client }
     checkouts { checkouts::a_build_reuses_no_artifact_of_another_checkout }
-    new_project {
-        shutdown::a_new_project_runs_without_java,
+    new_project { shutdown::a_new_project_runs_without_java }
+    dependency_cache {
         dependency_cache::later_projects_compile_no_third_party_crate,
         dependency_cache::a_cache_that_cannot_be_written_fails_no_build,
     }

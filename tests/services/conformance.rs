@@ -66,8 +66,6 @@ const SCENARIOS: &[(&str, &[Scenario])] = scenarios! {
         Standalone offsets::markers_and_aborted_records_are_no_gap,
         Standalone offsets::topics_are_read_again_only_if_they_are_recreated,
         Standalone outages::startup_errors_name_their_remedy,
-        Embedded prefetching::prefetching_starves_no_partition_and_survives_a_rebalance,
-        Embedded prefetching::prefetching_is_bounded_and_keeps_the_order,
         Standalone shutdown::concurrent_handlers_keep_the_order_of_keys_and_commits,
         Embedded shutdown::stuck_handlers_are_reported_and_do_not_block_a_shutdown,
         Standalone stalls::stalls_of_output_and_decompression_name_their_cause,
@@ -77,6 +75,10 @@ const SCENARIOS: &[(&str, &[Scenario])] = scenarios! {
         Standalone stalls::lasting_stalls_of_a_client_that_ignores_the_leader_end,
         Embedded unknown_types::unknown_types_are_ignored_and_failures_are_not,
         Embedded unknown_types::unknown_types_leave_a_batch_whole_and_wait_for_the_registry,
+    }
+    backlogs {
+        Embedded prefetching::prefetching_starves_no_partition_and_survives_a_rebalance,
+        Embedded prefetching::prefetching_is_bounded_and_keeps_the_order,
     }
     embedded_cluster {
         Standalone broadcasts::broadcasts_reach_every_instance_on_the_embedded_cluster,
