@@ -65,7 +65,7 @@ pub fn is_overdue(start: Instant, limit: Duration) -> bool {
 }
 
 /// How many times slower than the reference this thread computes now, because of the machine and its load.
-fn slowdown() -> u32 {
+pub fn slowdown() -> u32 {
     let start = Instant::now();
     for step in 0..REFERENCE_STEPS {
         black_box(step);

@@ -10,6 +10,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::json;
 use topology_tests::admin::create_topics;
 use topology_tests::network::{Delays, Network, Traffic};
+use topology_tests::poll;
 use topology_tests::registry::Registry;
 use topology_tests::team::Team;
 
@@ -128,7 +129,7 @@ mod large {
         let cluster = brokers_with_authorizer(3);
         let registry = Registry::start(&cluster.bootstrap_servers());
         // With a shorter round trip, the time that a debug build computes would separate concurrent requests.
-        let network = Network::new(Delays::round_trip_ms(150));
+        let network = Network::new(Delays::round_trip_ms(150 * u64::from(poll::slowdown())));
         let servers = network.kafka(&cluster.bootstrap_servers());
         let server = servers.split(',').next().unwrap();
         let url = network.http(&registry.endpoint(""));

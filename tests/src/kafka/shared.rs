@@ -1,13 +1,15 @@
 //! Clusters that the program `shared-kafka` runs for many test processes.
 //!
 //! Tests with their own topic prefix use a cluster concurrently. Other tests have names such as `orders` compiled into
-//! their services or recorded in their snapshots. They run one at a time, and the topics of the previous test are
-//! deleted first. Such a test may also stop a node, which is restarted only if another test follows.
+//! their services or recorded in their snapshots. They run one at a time, and the topics and group members of the previous
+//! test are removed first. Such a test may also stop a node, which is restarted only if another test follows.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{env, fs};
 
+use kafka_protocol::messages::leave_group_request::MemberIdentity;
+use kafka_protocol::messages::{DescribeGroupsRequest, LeaveGroupRequest, ListGroupsRequest};
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
@@ -18,7 +20,7 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 
 use super::{Kafka, START_TIMEOUT_SECONDS, distribution};
 use crate::mock_server::{MockServer, Response};
-use crate::{class_archive, file_lock, jars, poll};
+use crate::{class_archive, file_lock, jars, poll, protocol};
 
 /// The topic prefixes of the tests that use [`Kafka::shared`]. `_` covers Kafka's internal topics and the logs of registries.
 const RESERVED_PREFIXES: [&str; 5] = ["_", "kafkajs-", "node-", "rust-", "scribes-"];
@@ -82,7 +84,7 @@ impl SharedCluster {
 impl Kafka {
     /// Connects to a shared cluster, or starts an equivalent cluster if its variable is not set.
     ///
-    /// The test must apply no manifest, and its topics must have one of the `RESERVED_PREFIXES`.
+    /// The test must apply no manifest, and its topics and groups must have one of the `RESERVED_PREFIXES`.
     pub fn shared(cluster: SharedCluster) -> Self {
         let Ok(value) = env::var(cluster.variable()) else { return cluster.start() };
         let [plain, sasl, control] = value.split(';').collect::<Vec<_>>()[..] else {
@@ -110,6 +112,7 @@ impl Kafka {
         kafka.restart_stopped();
         kafka.wait();
         kafka.delete_unreserved_topics();
+        kafka.remove_unreserved_members();
         Self { _lock: Some(lock), ..kafka }
     }
 
@@ -131,6 +134,25 @@ impl Kafka {
             let results = runtime.block_on(admin.delete_topics(&topics, &options));
             Err(format!("{results:?}"))
         });
+    }
+
+    /// A killed client stays in its group until its session expires, and keeps out clients with another assignor.
+    fn remove_unreserved_members(&self) {
+        for address in &self.addresses {
+            let listed = protocol::request(address, 4, &ListGroupsRequest::default()).groups.into_iter();
+            let mut ids: Vec<_> = listed.map(|group| group.group_id).collect();
+            ids.retain(|id| !RESERVED_PREFIXES.iter().any(|prefix| id.starts_with(prefix)));
+            let described = protocol::request(address, 5, &DescribeGroupsRequest::default().with_groups(ids));
+            for group in described.groups.into_iter().filter(|group| !group.members.is_empty()) {
+                let members = group.members.into_iter().map(|member| {
+                    MemberIdentity::default()
+                        .with_member_id(member.member_id)
+                        .with_group_instance_id(member.group_instance_id)
+                });
+                let leave = LeaveGroupRequest::default().with_group_id(group.group_id).with_members(members.collect());
+                protocol::request(address, 5, &leave);
+            }
+        }
     }
 
     /// Makes the brokers create their internal topics, and load the classes that write logs and coordinate clients.
