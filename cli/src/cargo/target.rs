@@ -120,20 +120,20 @@ impl Workspace {
     }
 
     /// The file that names the checkout that last built a package in a separate build directory. The dependency files
-    /// cannot show this, because they are in the target directory, which need not be shared.
-    fn owner_file(&self, package: &str, profile: Profile) -> Option<PathBuf> {
-        Some(self.build.as_ref()?.join("topology-owners").join(profile.folder()).join(package))
+    /// cannot show this, because they are in the target directory, which need not be shared. One checkout's target
+    /// directory can also be the build directory of another.
+    fn owner_file(&self, package: &str, profile: Profile) -> PathBuf {
+        self.build.as_ref().unwrap_or(&self.target).join("topology-owners").join(profile.folder()).join(package)
     }
 
     fn owns(&self, package: &str, profile: Profile) -> bool {
-        let is_own = |file: PathBuf| Files::NAMED.read_text(file).is_ok_and(|owner| Path::new(&owner) == self.root);
-        self.owner_file(package, profile).is_none_or(is_own)
+        let owner = Files::NAMED.read_text(self.owner_file(package, profile));
+        owner.map_or(self.build.is_none(), |owner| Path::new(&owner) == self.root)
     }
 
     /// If the file cannot be written, the next build cleans the package again.
     fn claim(&self, package: &str, profile: Profile) {
-        let Some(file) = self.owner_file(package, profile) else { return };
-        drop(disk::replace(&file, &self.root.to_string_lossy()));
+        drop(disk::replace(&self.owner_file(package, profile), &self.root.to_string_lossy()));
     }
 
     /// Whether the executable's dependency file, which every build rewrites, lists another checkout's sources.
