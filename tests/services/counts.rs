@@ -256,6 +256,10 @@ pub(crate) fn kill_loop<C: Servers>(
         }
     });
     let log = counters.stop();
+    if emitted.len() != written {
+        let stored = admin::committed_values(cluster, "orders").len();
+        println!("{log}\n{written} orders were sent, and their topic has {stored}");
+    }
     assert_exact(&emitted, written);
     println!("{name}, seed {seed}, {rounds} faults: {written} records, each counted once; {crashes} crashes");
     (emitted, log)
